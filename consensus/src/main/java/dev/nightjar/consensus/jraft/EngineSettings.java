@@ -66,7 +66,7 @@ final class EngineSettings {
         options.setSharedVoteTimer(true);
         options.setSharedStepDownTimer(true);
         options.setSharedSnapshotTimer(true);
-        options.setRpcProcessorThreadPoolSize(6); // callbacks of votes and chunks
+        options.setRpcProcessorThreadPoolSize(6); // callbacks of votes and snapshots
         options.setRpcDefaultTimeout(2 * electionMillis); // a lost append is noticed after this
         options.setRpcInstallSnapshotTimeout(SNAPSHOT_MILLIS);
         options.setAppendEntriesExecutors(new SerialExecutor.Group(executor, RequestReceiver.LOG_REQUESTS_PER_MEMBER));
@@ -87,7 +87,6 @@ final class EngineSettings {
         options.setMaxElectionDelayMs(electionMillis); // spreads elections over one more timeout
         options.setElectionHeartbeatFactor(
                 Math.max(1, electionMillis / (int) config.timing().heartbeat().toMillis()));
-        options.setMaxByteCountPerRpc(RequestReceiver.MAX_CHUNK_BYTES);
         options.setEnableLogEntryChecksum(false); // the log and the messages have their own, which are faster
         options.setOpenStatistics(false);
         return options;

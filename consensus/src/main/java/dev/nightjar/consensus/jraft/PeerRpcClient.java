@@ -150,8 +150,6 @@ final class PeerRpcClient implements RpcClient {
             Executor executor = Objects.requireNonNull(callback.executor());
             if (bytes == null) {
                 later(executor, () -> finish(null, failure));
-            } else if (bytes.remaining() > QuickNode.SHORT_BYTES) { // a piece of a snapshot
-                later(executor, () -> finish(read(bytes), null));
             } else {
                 Message answer = read(bytes);
                 Runnable rest = () -> finish(answer, null);

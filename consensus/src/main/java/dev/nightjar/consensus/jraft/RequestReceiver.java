@@ -56,7 +56,7 @@ final class RequestReceiver implements Transport.Receiver {
     static final int OTHER_REQUESTS = 256;
 
     /**
-     * Chunks of snapshot files; what members ask for, see EngineSettings. Less than half a region of the heap, but large,
+     * Chunks of snapshot files; what members ask for. Less than half a region of the heap, but large,
      * as they come one after the other, also over a link that takes its time.
      */
     static final int MAX_CHUNK_BYTES = 896 << 10;
@@ -205,7 +205,7 @@ final class RequestReceiver implements Transport.Receiver {
         };
     }
 
-    /** The engine asks for small files as a whole; the rest of one comes with its next request. */
+    /** Whoever asks for more than a piece has to ask again for the rest. */
     private static GetFileRequest limited(GetFileRequest request) {
         return request.getCount() <= MAX_CHUNK_BYTES
                 ? request

@@ -4,85 +4,101 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.error.RaftError;
-import com.alipay.sofa.jraft.option.NodeOptions;
 import com.alipay.sofa.jraft.option.SnapshotCopierOptions;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotCopier;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
-import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotCopier;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotStorage;
 import com.alipay.sofa.jraft.util.Utils;
 import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.Transport;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The engine's directory of snapshots, with two of its habits mended.
+ * The engine's directory of snapshots, with a {@link SnapshotFetch} for those of others and two of its habits mended. Any
+ * thread; the engine saves, fetches or loads one snapshot at a time.
  *
  * <ul>
- *   <li>It would end the member for a snapshot that it cannot begin or fetch: this disk may be full, or a file of the
- *       leader's cannot be read. Whoever asks for one is told instead, and the leader offers it again.
+ *   <li>It would end the member for a snapshot that it cannot begin, as on a full disk. Whoever asks is told instead.
  *   <li>It would keep each fetched snapshot until the member's next start, as it never closes what it has loaded.
  * </ul>
  */
 final class SnapshotDirectory extends LocalSnapshotStorage {
     private final String path;
+    private final Transport transport;
+    private final IncomingFiles incoming;
 
     /** The fetched snapshot that the state machine has loaded, or is about to. */
     private final AtomicReference<@Nullable SnapshotReader> fetched = new AtomicReference<>();
 
-    SnapshotDirectory(NodeOptions options) {
+    SnapshotDirectory(MemberOptions options) {
         super(options.getSnapshotUri(), null, options.getRaftOptions());
         path = options.getSnapshotUri();
+        transport = options.transport();
+        incoming = new IncomingFiles(Path.of(path), options.getRaftOptions().isSync());
     }
 
+    /** Begins a snapshot of this member's own: so it follows the log, and needs no files of the leader's any more. */
     @Override
     public SnapshotWriter create() {
+        try {
+            incoming.clear();
+            return begin();
+        } catch (IOException e) {
+            throw new ConsensusException(ProposalFailure.STOPPED, "no snapshot: " + e.getMessage());
+        }
+    }
+
+    private SnapshotWriter begin() throws IOException {
+        Utils.closeQuietly(fetched.getAndSet(null));
         SnapshotWriter writer = super.create();
         if (writer == null) {
-            throw new ConsensusException(ProposalFailure.STOPPED, "no snapshot: cannot write to " + path);
+            throw new IOException("cannot write to " + path);
         }
         return writer;
     }
 
-    /** Begins a snapshot, of this member or another; the engine does not while one is being loaded. */
-    @Override
-    public @Nullable SnapshotWriter create(boolean fromEmpty) {
-        SnapshotReader loaded = fetched.getAndSet(null);
-        if (loaded != null) {
-            Utils.closeQuietly(loaded);
-        }
-        return super.create(fromEmpty);
-    }
-
     @Override
     public @Nullable SnapshotCopier startToCopyFrom(String uri, SnapshotCopierOptions options) {
-        LocalSnapshotCopier copier = new Copier();
-        copier.setStorage(this);
-        if (!copier.init(uri, options)) {
-            return null;
+        try {
+            SnapshotFetch fetch = new SnapshotFetch(new OfferedSnapshot(transport, uri), incoming, this);
+            fetch.start();
+            return fetch;
+        } catch (IllegalArgumentException e) {
+            return null; // the engine tells the log and the sender that this address is of no use
         }
-        copier.start();
-        return copier;
     }
 
-    private final class Copier extends LocalSnapshotCopier {
-        @Override
-        public int getCode() {
-            int code = super.getCode();
-            return code == RaftError.EIO.getNumber() ? RaftError.EBUSY.getNumber() : code;
-        }
-
-        /** The engine closes the reader itself if it does not load the snapshot. */
-        @Override
-        public @Nullable SnapshotReader getReader() {
-            SnapshotReader reader = super.getReader();
-            if (reader != null && isOk() && reader.isOk()) {
-                fetched.set(reader);
+    /** Makes durable files the newest snapshot, by links under the given names. */
+    void add(SnapshotMeta meta, Map<String, Path> files) throws IOException {
+        try (SnapshotWriter writer = begin()) {
+            writer.setError(RaftError.ECANCELED, "not complete"); // which makes it go away when it is closed
+            for (Map.Entry<String, Path> file : files.entrySet()) {
+                Path link = Path.of(writer.getPath(), file.getKey());
+                Files.createDirectories(link.getParent());
+                Files.createLink(link, file.getValue());
             }
-            return reader;
+            Snapshots.register(writer, meta);
+            writer.reset();
         }
+        if (getLastSnapshotIndex() != meta.getLastIncludedIndex()) { // the engine does not throw for all that fails
+            throw new IOException("cannot write to " + path);
+        }
+    }
+
+    /** Opens what was added last, until the next snapshot begins. */
+    @Nullable
+    SnapshotReader openFetched() {
+        SnapshotReader reader = open();
+        fetched.set(reader);
+        return reader;
     }
 }

@@ -13,9 +13,11 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
@@ -26,10 +28,24 @@ import java.util.stream.Stream;
 final class SnapshotFiles {
     private SnapshotFiles() {}
 
-    /** What is noted of a file when a snapshot is taken. */
+    /**
+     * What is noted of a file when a snapshot is taken: its size, and for one of several pieces a tag by which a member
+     * that has fetched some of it knows it again. Snapshots share files by links, so that can be had without reading them.
+     */
     static LocalFileMeta describe(Path file) throws IOException {
-        ByteBuffer size = ByteBuffer.allocate(Long.BYTES).putLong(0, Files.size(file));
-        return LocalFileMeta.newBuilder().setUserMeta(ByteString.copyFrom(size)).build();
+        BasicFileAttributes found = Files.readAttributes(file, BasicFileAttributes.class);
+        ByteBuffer size = ByteBuffer.allocate(Long.BYTES).putLong(0, found.size());
+        LocalFileMeta.Builder meta = LocalFileMeta.newBuilder().setUserMeta(ByteString.copyFrom(size));
+        if (found.size() > RequestReceiver.MAX_CHUNK_BYTES && found.fileKey() != null) {
+            meta.setChecksum(found.fileKey() + " " + found.lastModifiedTime().to(TimeUnit.NANOSECONDS));
+        }
+        return meta.build();
+    }
+
+    /** The size that was noted of a file, negative if none was. */
+    static long sizeOf(LocalFileMeta meta) {
+        ByteString noted = meta.getUserMeta();
+        return noted.size() == Long.BYTES ? noted.asReadOnlyByteBuffer().getLong() : -1;
     }
 
     /**
@@ -109,8 +125,7 @@ final class SnapshotFiles {
             throw new IOException(file + ": this file of a snapshot is missing");
         }
         long size = Files.size(file);
-        ByteString noted = meta.getUserMeta();
-        if (noted.size() != Long.BYTES || noted.asReadOnlyByteBuffer().getLong() != size) {
+        if (sizeOf(meta) != size) {
             throw new IOException(file + ": this file of a snapshot has " + size + " bytes, which is not what it had");
         }
     }

@@ -6,8 +6,8 @@ package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.Closure;
 import com.alipay.sofa.jraft.Status;
+import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.error.RaftError;
-import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotWriter;
 import dev.nightjar.consensus.StateMachine;
@@ -21,7 +21,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves snapshots between the state machine and the engine's directories. Apply thread; the end of a save on any
+ * Saves the state machine into the engine's directories. Apply thread; the end of a save on any
  * thread.
  */
 final class Snapshots {
@@ -42,51 +42,40 @@ final class Snapshots {
         } catch (IOException | RuntimeException | Error e) {
             saved = CompletableFuture.failedFuture(e);
         }
-        var _ = saved.whenComplete((_, failure) -> {
-            if (failure != null) {
-                LOG.warn("could not save a snapshot", failure);
-                done.run(new Status(RaftError.ECANCELED, "%s", String.valueOf(failure.getMessage())));
-            } else {
-                done.run(register(directory, writer));
-            }
-        });
+        var _ = saved.whenComplete((_, failure) -> done.run(failure == null ? complete(writer) : failed(failure)));
     }
 
-    private static Status register(Path directory, SnapshotWriter writer) {
+    private static Status complete(SnapshotWriter writer) {
+        try {
+            register(writer, writer.getCurrentMeta());
+            return Status.OK();
+        } catch (IOException e) {
+            return failed(e);
+        }
+    }
+
+    private static Status failed(Throwable cause) {
+        LOG.warn("could not save a snapshot", cause);
+        return new Status(RaftError.ECANCELED, "%s", String.valueOf(cause.getMessage()));
+    }
+
+    /**
+     * Makes the names in a new snapshot durable, and writes the list of its files as the engine is about to do once more.
+     * It would end the member for a disk that is full only then, or take the snapshot for complete.
+     */
+    static void register(SnapshotWriter writer, SnapshotMeta meta) throws IOException {
+        Path directory = Path.of(writer.getPath());
         try (Stream<Path> paths = Files.walk(directory)) {
             for (Path path : paths.toList()) {
                 if (Files.isDirectory(path)) {
                     DiskFiles.syncDirectory(path);
                 } else if (!writer.addFile(directory.relativize(path).toString(), SnapshotFiles.describe(path))) {
-                    return new Status(RaftError.ECANCELED, "cannot add %s", path.toString());
+                    throw new IOException("cannot add " + path);
                 }
             }
-            return noteFiles(writer) ? Status.OK() : new Status(RaftError.ECANCELED, "cannot write to %s", directory);
-        } catch (IOException e) {
-            LOG.warn("could not complete a snapshot", e);
-            return new Status(RaftError.ECANCELED, "%s", String.valueOf(e.getMessage()));
         }
-    }
-
-    /**
-     * Writes the list of files as the engine is about to do once more. It would end the member for a disk that is full
-     * only then, or take the snapshot for complete.
-     */
-    private static boolean noteFiles(SnapshotWriter writer) throws IOException {
-        return writer.saveMeta(writer.getCurrentMeta()) && ((LocalSnapshotWriter) writer).sync();
-    }
-
-    /**
-     * Gives the state machine a snapshot. The engine has synced the files that it received, but not the directories
-     * that hold them, and after this the log may lose what the snapshot has.
-     */
-    void load(SnapshotReader reader, long lastIncludedIndex) throws IOException {
-        Path directory = Path.of(reader.getPath());
-        try (Stream<Path> paths = Files.walk(directory)) {
-            for (Path path : paths.filter(Files::isDirectory).toList()) {
-                DiskFiles.syncDirectory(path);
-            }
+        if (!writer.saveMeta(meta) || !((LocalSnapshotWriter) writer).sync()) {
+            throw new IOException("cannot write to " + directory);
         }
-        stateMachine.loadSnapshot(directory, lastIncludedIndex);
     }
 }

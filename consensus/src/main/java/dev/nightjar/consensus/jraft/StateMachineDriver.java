@@ -17,6 +17,7 @@ import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
 import dev.nightjar.consensus.MemberId;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -162,7 +163,7 @@ final class StateMachineDriver implements StateMachine {
         SnapshotMeta meta = reader.load();
         long index = meta.getLastIncludedIndex();
         try {
-            snapshots.load(reader, index);
+            stateMachine.loadSnapshot(Path.of(reader.getPath()), index);
             appliedIndex = Math.max(appliedIndex, index);
             committedIndex = Math.max(committedIndex, index);
             snapshot = lastOf(meta);

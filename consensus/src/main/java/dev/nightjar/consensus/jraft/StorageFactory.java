@@ -33,7 +33,7 @@ record StorageFactory(LogStorage log, RaftMetaStorage vote) implements JRaftServ
 
     @Override
     public SnapshotStorage createSnapshotStorage(NodeOptions options) {
-        return new SnapshotDirectory(options);
+        return new SnapshotDirectory((MemberOptions) options);
     }
 
     @Override
