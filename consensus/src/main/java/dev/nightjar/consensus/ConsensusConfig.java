@@ -95,10 +95,13 @@ public record ConsensusConfig(
      * @param maxEntryBytes largest entry that can be proposed
      * @param proposalsInFlight proposals between {@link Consensus#propose} and apply; more fail as overload
      * @param proposalBytesInFlight the same in bytes
+     * @param backlogBytes memory for entries that a follower has yet to apply, and on a leader for those on their way to
+     *     each follower; may be exceeded by a few entries
      */
-    public record Limits(int segmentBytes, int maxEntryBytes, int proposalsInFlight, long proposalBytesInFlight) {
+    public record Limits(
+            int segmentBytes, int maxEntryBytes, int proposalsInFlight, long proposalBytesInFlight, long backlogBytes) {
         /** 64 MB segments; enough in flight for group commit to work at any rate that a disk can take. */
-        public static final Limits DEFAULT = new Limits(64 << 20, 128 << 20, 1024, 256L << 20);
+        public static final Limits DEFAULT = new Limits(64 << 20, 128 << 20, 1024, 256L << 20, 256L << 20);
 
         /** The engine's queue has room for this many. */
         public static final int MAX_PROPOSALS_IN_FLIGHT = 1024;
@@ -113,6 +116,16 @@ public record ConsensusConfig(
             if (proposalBytesInFlight < maxEntryBytes) {
                 throw new IllegalArgumentException("proposalBytesInFlight is below maxEntryBytes");
             }
+        }
+
+        /** The defaults, with a backlog that leaves most of a heap to others: a large array may take twice its size. */
+        public static Limits ofHeap(long heapBytes) {
+            return new Limits(
+                    DEFAULT.segmentBytes,
+                    DEFAULT.maxEntryBytes,
+                    DEFAULT.proposalsInFlight,
+                    DEFAULT.proposalBytesInFlight,
+                    Math.min(DEFAULT.backlogBytes, heapBytes / 16));
         }
     }
 

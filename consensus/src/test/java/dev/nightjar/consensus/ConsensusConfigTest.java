@@ -27,13 +27,14 @@ class ConsensusConfigTest {
     @Test
     void limits_are_themselves_limited() {
         assertThat(Limits.DEFAULT.proposalsInFlight()).isEqualTo(Limits.MAX_PROPOSALS_IN_FLIGHT);
-        assertThatThrownBy(() -> new Limits(1 << 20, 0, 1, 100)).isInstanceOf(IllegalArgumentException.class);
-        assertThatThrownBy(() -> new Limits(1 << 20, (128 << 20) + 1, 1, 1L << 40))
+        assertThatThrownBy(() -> new Limits(1 << 20, 0, 1, 100, 1 << 20)).isInstanceOf(IllegalArgumentException.class);
+        assertThatThrownBy(() -> new Limits(1 << 20, (128 << 20) + 1, 1, 1L << 40, 1 << 20))
                 .isInstanceOf(IllegalArgumentException.class);
-        assertThatThrownBy(() -> new Limits(1 << 20, 100, 0, 100)).isInstanceOf(IllegalArgumentException.class);
-        assertThatThrownBy(() -> new Limits(1 << 20, 100, Limits.MAX_PROPOSALS_IN_FLIGHT + 1, 100))
+        assertThatThrownBy(() -> new Limits(1 << 20, 100, 0, 100, 1 << 20))
                 .isInstanceOf(IllegalArgumentException.class);
-        assertThatThrownBy(() -> new Limits(1 << 20, 100, 1, 99)).isInstanceOf(IllegalArgumentException.class);
+        assertThatThrownBy(() -> new Limits(1 << 20, 100, Limits.MAX_PROPOSALS_IN_FLIGHT + 1, 100, 1 << 20))
+                .isInstanceOf(IllegalArgumentException.class);
+        assertThatThrownBy(() -> new Limits(1 << 20, 100, 1, 99, 1 << 20)).isInstanceOf(IllegalArgumentException.class);
     }
 
     @Test

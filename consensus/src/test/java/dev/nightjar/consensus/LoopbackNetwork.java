@@ -4,6 +4,7 @@
  */
 package dev.nightjar.consensus;
 
+import dev.nightjar.consensus.Transport.Lane;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.HashSet;
@@ -29,6 +30,9 @@ final class LoopbackNetwork implements AutoCloseable {
     private final ScheduledExecutorService clock = Executors.newSingleThreadScheduledExecutor(
             Thread.ofPlatform().daemon().name("loopback-delay").factory());
     private final AtomicLong fileRequests = new AtomicLong();
+
+    private final AtomicLong fileBytes = new AtomicLong();
+    private volatile long fileBytesLimit = Long.MAX_VALUE;
 
     /** One direction. */
     private record Link(MemberId from, MemberId to) {}
@@ -65,6 +69,16 @@ final class LoopbackNetwork implements AutoCloseable {
     /** Number of requests for pieces of snapshots so far. */
     long fileRequests() {
         return fileRequests.get();
+    }
+
+    /** Bytes in answers to these so far. */
+    long fileBytes() {
+        return fileBytes.get();
+    }
+
+    /** Lets requests for snapshots fail from so many {@link #fileBytes} on. */
+    void limitFileBytes(long bytes) {
+        fileBytesLimit = bytes;
     }
 
     /** Tells members that another one's process has ended. */
@@ -125,6 +139,10 @@ final class LoopbackNetwork implements AutoCloseable {
             CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
             if (lane == Lane.FILES) {
                 fileRequests.incrementAndGet();
+                if (fileBytes.get() >= fileBytesLimit) {
+                    return CompletableFuture.failedFuture(new IllegalStateException("connection reset"));
+                }
+                var _ = response.thenAccept(bytes -> fileBytes.addAndGet(bytes.remaining()));
             }
             travel(self, target, () -> {
                 Port port = ports.get(target);

@@ -92,7 +92,7 @@ final class TestCluster implements AutoCloseable {
                 home.resolve("wal"),
                 home.resolve("snap"),
                 timing,
-                new ConsensusConfig.Limits(1 << 20, 1 << 20, 1024, 16 << 20),
+                new ConsensusConfig.Limits(1 << 20, 1 << 20, 1024, 16 << 20, 1 << 20),
                 true,
                 new ConsensusConfig.Instruments(System::nanoTime, new Transfers(member), DiskFiles::at));
         machines.put(member, machine);

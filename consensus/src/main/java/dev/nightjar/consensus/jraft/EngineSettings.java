@@ -26,10 +26,7 @@ final class EngineSettings {
      */
     private static final int MESSAGE_BYTES = 256 << 10;
 
-    /** Messages to one member that it has not answered. Also what a leader holds in memory for one that is behind. */
-    private static final int MESSAGES_IN_FLIGHT = 32;
-
-    /** Entries kept in memory until they are applied and on disk; beyond, the engine says that it is busy. */
+    /** More than a leader may leave uncommitted; see {@link Backlog} for why, and for the limit of all others. */
     private static final long ENTRIES_IN_MEMORY_BYTES = 512L << 20;
 
     /**
@@ -43,9 +40,11 @@ final class EngineSettings {
 
     /**
      * Lets the engine begin with buffers into which a piece of a snapshot fits. By default they grow by 1 KiB, and all
-     * that was there is copied each time. Has to be called before any class of the engine is used.
+     * that was there is copied each time. Nor is it to keep those of its messages for later: each thread would have 256
+     * of up to 4 MiB. Has to be called before any class of the engine is used.
      */
-    static void enlargeBuffers() {
+    static void configureBuffers() {
+        var _ = System.getProperties().putIfAbsent("jraft.max_collector_size_per_thread", "0");
         var _ = System.getProperties()
                 .putIfAbsent("jraft.byte_buf.size", String.valueOf(RequestReceiver.MAX_CHUNK_BYTES));
     }
@@ -70,17 +69,15 @@ final class EngineSettings {
         options.setRpcDefaultTimeout(2 * electionMillis); // a lost append is noticed after this
         options.setRpcInstallSnapshotTimeout(SNAPSHOT_MILLIS);
         options.setAppendEntriesExecutors(new SerialExecutor.Group(executor, RequestReceiver.LOG_REQUESTS_PER_MEMBER));
-        options.setRaftOptions(raftOptions(config, electionMillis));
+        tune(options.getRaftOptions(), config, electionMillis);
         return options;
     }
 
-    private static RaftOptions raftOptions(ConsensusConfig config, int electionMillis) {
-        RaftOptions options = new RaftOptions();
+    private static void tune(RaftOptions options, ConsensusConfig config, int electionMillis) {
         options.setSync(config.fsync());
         options.setSyncMeta(config.fsync()); // by default the engine does not sync snapshot metadata
         options.setMaxAppendBufferSize(GROUP_BYTES);
         options.setMaxBodySize(MESSAGE_BYTES);
-        options.setMaxReplicatorInflightMsgs(MESSAGES_IN_FLIGHT);
         options.setMaxLogsInMemoryBytes(ENTRIES_IN_MEMORY_BYTES);
         options.setDisruptorBufferSize(RING_SIZE);
         options.setReadOnlyOptions(ReadOnlyOption.ReadOnlySafe); // no trust in clocks
@@ -89,6 +86,5 @@ final class EngineSettings {
                 Math.max(1, electionMillis / (int) config.timing().heartbeat().toMillis()));
         options.setEnableLogEntryChecksum(false); // the log and the messages have their own, which are faster
         options.setOpenStatistics(false);
-        return options;
     }
 }

@@ -51,7 +51,7 @@ public final class JraftConsensus implements Consensus {
     private static final Duration CLOSE_LIMIT = Duration.ofSeconds(10);
 
     static {
-        EngineSettings.enlargeBuffers();
+        EngineSettings.configureBuffers();
     }
 
     private final ConsensusConfig config;
@@ -89,8 +89,11 @@ public final class JraftConsensus implements Consensus {
         this.config = config;
         this.transport = transport;
         this.driver = new StateMachineDriver(stateMachine, config.self(), ownLog, this::status);
-        this.receiver =
-                new RequestReceiver(executor, config.instruments().logObserver(), new CopyPace(driver::committedIndex));
+        this.receiver = new RequestReceiver(
+                executor,
+                config.instruments().logObserver(),
+                new CopyPace(driver::committedIndex),
+                new Backlog(config.limits().backlogBytes(), this::engineAppliedIndex));
         this.window = new ProposalWindow(
                 config.limits().proposalsInFlight(), config.limits().proposalBytesInFlight());
         PeerId self = PeerIds.peerOf(config.self());
@@ -290,6 +293,11 @@ public final class JraftConsensus implements Consensus {
     private int lackWhenVoting() {
         SegmentedLog entries = log;
         return entries == null ? 1 : RecentEntries.count(entries);
+    }
+
+    /** An engine that has stopped does not tell; it refuses all entries by itself. */
+    private long engineAppliedIndex() {
+        return node.getNodeState().isActive() ? node.getLastAppliedLogIndex() : 0;
     }
 
     private boolean isStopped() {

@@ -18,17 +18,23 @@ final class MemberOptions extends NodeOptions {
     private final CommitNews commitNews;
     private final Heartbeats heartbeats;
     private final LogObserver observer;
+    private final SendWindow sendWindow;
 
     MemberOptions(ConsensusConfig config, Transport transport, CommitNews commitNews) {
         observer = config.instruments().logObserver();
         heartbeats = new Heartbeats(
                 config.timing().heartbeat().toNanos(), config.instruments().ticker(), observer);
+        sendWindow = new SendWindow(getRaftOptions(), config.limits().backlogBytes());
         this.transport = transport;
         this.commitNews = commitNews;
     }
 
     LogObserver observer() {
         return observer;
+    }
+
+    SendWindow sendWindow() {
+        return sendWindow;
     }
 
     Heartbeats heartbeats() {

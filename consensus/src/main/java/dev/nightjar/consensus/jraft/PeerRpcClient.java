@@ -6,6 +6,7 @@ package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.ReplicatorGroup;
 import com.alipay.sofa.jraft.error.RemotingException;
+import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.option.RpcOptions;
 import com.alipay.sofa.jraft.rpc.InvokeCallback;
 import com.alipay.sofa.jraft.rpc.InvokeContext;
@@ -44,6 +45,7 @@ final class PeerRpcClient implements RpcClient {
     private volatile CommitNews commitNews = new CommitNews((_, _) -> {}, () -> {});
     private volatile Heartbeats heartbeats = new Heartbeats(0, () -> 0, LogObserver.NONE);
     private volatile LogObserver observer = LogObserver.NONE;
+    private volatile SendWindow sendWindow = new SendWindow(new RaftOptions(), 0);
 
     /** Snapshots that members are loading from this one. */
     private final Map<MemberId, Call> installing = new ConcurrentHashMap<>();
@@ -56,6 +58,7 @@ final class PeerRpcClient implements RpcClient {
         commitNews = own.commitNews();
         heartbeats = own.heartbeats();
         observer = own.observer();
+        sendWindow = own.sendWindow();
         return true;
     }
 
@@ -137,6 +140,7 @@ final class PeerRpcClient implements RpcClient {
             if (request instanceof AppendEntriesRequest append) {
                 if (append.getEntriesCount() > 0) {
                     commitNews.sent(target);
+                    sendWindow.sending(append.getData().size());
                 } else {
                     heartbeats.sent(target, append.getTerm());
                 }

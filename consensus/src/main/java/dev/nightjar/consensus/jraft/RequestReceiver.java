@@ -46,7 +46,7 @@ import org.slf4j.LoggerFactory;
 final class RequestReceiver implements Transport.Receiver {
     private static final Logger LOG = LoggerFactory.getLogger(RequestReceiver.class);
 
-    /** Many times what a leader has under way, see EngineSettings. */
+    /** Many times what a leader has under way, see SendWindow. */
     static final int LOG_REQUESTS_PER_MEMBER = 512;
 
     /** Members have one each, as a rule; a fixed number, as anybody on the port of members may name many. */
@@ -64,6 +64,7 @@ final class RequestReceiver implements Transport.Receiver {
     private final Executor executor;
     private final LogObserver observer;
     private final CopyPace copyPace;
+    private final Backlog backlog;
     private final List<SerialExecutor> logLanes;
     private final Semaphore others = new Semaphore(OTHER_REQUESTS);
     private final AtomicLong nonsense = new AtomicLong();
@@ -78,7 +79,8 @@ final class RequestReceiver implements Transport.Receiver {
         boolean tryHere(MemberId from, Runnable request);
     }
 
-    RequestReceiver(Executor executor, LogObserver observer, CopyPace copyPace) {
+    RequestReceiver(Executor executor, LogObserver observer, CopyPace copyPace, Backlog backlog) {
+        this.backlog = backlog;
         this.observer = observer;
         this.copyPace = copyPace;
         this.executor = executor;
@@ -175,7 +177,7 @@ final class RequestReceiver implements Transport.Receiver {
         return switch (message) {
             case AppendEntriesRequest request -> {
                 checkSender(from, request.getServerId());
-                yield engine.handleAppendEntriesRequest(request, done);
+                yield append(engine, request, done);
             }
             case RequestVoteRequest request -> {
                 checkSender(from, request.getServerId());
@@ -203,6 +205,24 @@ final class RequestReceiver implements Transport.Receiver {
             }
             default -> throw new IllegalArgumentException("not a request: " + message.getClass());
         };
+    }
+
+    private @Nullable Message append(RaftServerService engine, AppendEntriesRequest request, RpcRequestClosure done) {
+        if (!backlog.admits(request)) {
+            return refusal(RaftError.EBUSY, "too much waits to be applied");
+        }
+        Message response = engine.handleAppendEntriesRequest(request, done);
+        if (response == null) { // it answers when the entries are on the disk
+            backlog.add(request);
+        }
+        return response;
+    }
+
+    private static Message refusal(RaftError error, String reason) {
+        return ErrorResponse.newBuilder()
+                .setErrorCode(error.getNumber())
+                .setErrorMsg(reason)
+                .build();
     }
 
     /** Whoever asks for more than a piece has to ask again for the rest. */
@@ -247,10 +267,7 @@ final class RequestReceiver implements Transport.Receiver {
         }
 
         void refuse(RaftError error, String reason) {
-            sendResponse(ErrorResponse.newBuilder()
-                    .setErrorCode(error.getNumber())
-                    .setErrorMsg(reason)
-                    .build());
+            sendResponse(refusal(error, reason));
         }
 
         @Override

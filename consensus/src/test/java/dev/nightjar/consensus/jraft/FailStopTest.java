@@ -228,7 +228,7 @@ class FailStopTest {
                 super.apply(entries);
             }
         };
-        ConsensusConfig config = config().withLimits(new ConsensusConfig.Limits(1 << 20, 100, 4, 300));
+        ConsensusConfig config = config().withLimits(new ConsensusConfig.Limits(1 << 20, 100, 4, 300, 1 << 20));
         try (Consensus consensus = JraftConsensus.start(config, machine, Transport.none(), logFiles, voteFiles)) {
             machine.awaitLeading();
             List<CompletableFuture<Long>> accepted = new ArrayList<>();

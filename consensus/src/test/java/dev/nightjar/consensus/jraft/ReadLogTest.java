@@ -39,7 +39,7 @@ class ReadLogTest {
     private ConsensusConfig config() {
         return ConsensusConfig.of(
                         SELF, List.of(SELF), directory.resolve("wal"), directory.resolve("snap"), System::nanoTime)
-                .withLimits(new ConsensusConfig.Limits(4096, 4096, 100, 1 << 20));
+                .withLimits(new ConsensusConfig.Limits(4096, 4096, 100, 1 << 20, 1 << 20));
     }
 
     private void write() throws Exception {

@@ -41,8 +41,11 @@ class RequestReceiverTest {
     private static final MemberId SENDER = new MemberId(2);
 
     private final SlowEngine engine = new SlowEngine();
-    private final RequestReceiver receiver =
-            new RequestReceiver(task -> Thread.ofVirtual().start(task), LogObserver.NONE, new CopyPace(() -> 0));
+    private final RequestReceiver receiver = new RequestReceiver(
+            task -> Thread.ofVirtual().start(task),
+            LogObserver.NONE,
+            new CopyPace(() -> 0),
+            new Backlog(1 << 20, () -> 0));
 
     @BeforeEach
     void open() {

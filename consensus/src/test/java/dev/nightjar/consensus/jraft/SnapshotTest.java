@@ -36,7 +36,7 @@ class SnapshotTest {
     private Consensus start(RecordingStateMachine machine) throws IOException {
         ConsensusConfig config = ConsensusConfig.of(
                         SELF, List.of(SELF), directory.resolve("wal"), directory.resolve("snap"), System::nanoTime)
-                .withLimits(new ConsensusConfig.Limits(4096, 4096, 100, 1 << 20));
+                .withLimits(new ConsensusConfig.Limits(4096, 4096, 100, 1 << 20, 1 << 20));
         return JraftConsensus.start(config, machine, Transport.none(), logFiles, voteFiles);
     }
 

@@ -47,7 +47,7 @@ class StartChecksTest {
     private Consensus start(MemberId self, RecordingStateMachine machine) throws IOException {
         ConsensusConfig config = ConsensusConfig.of(
                         self, List.of(self), directory.resolve("wal"), snapshots(), System::nanoTime)
-                .withLimits(new ConsensusConfig.Limits(4096, 4096, 100, 1 << 20));
+                .withLimits(new ConsensusConfig.Limits(4096, 4096, 100, 1 << 20, 1 << 20));
         return ConsensusEngine.start(config, machine, Transport.none());
     }
 

@@ -13,13 +13,17 @@ import java.util.stream.Stream;
 /** How far the others have got with the log, as the leader knows. Any thread. */
 record Followers(Consensus consensus, PeerNetwork network) {
 
-    /** Whether a member that can be reached does not have the log up to an index; false if this one does not lead. */
-    boolean isLacking(long index) {
+    /**
+     * Whether another snapshot would cut the log where a member that can be reached still needs it; false if this one does
+     * not lead. The log is cut behind the snapshot before, and a member is sent entries only if its last one is still there.
+     */
+    boolean needLog() {
         ConsensusStatus status = consensus.status();
         Members members = consensus.membership().members();
         return status.leading()
+                && status.snapshotIndex() > 0
                 && Stream.concat(members.voters().stream(), members.learners().stream())
                         .filter(member -> !member.equals(status.leader()) && network.connectedSinceNanos(member) != 0)
-                        .anyMatch(member -> consensus.membership().logEnd(member) < index);
+                        .anyMatch(member -> consensus.membership().logEnd(member) <= status.snapshotIndex());
     }
 }

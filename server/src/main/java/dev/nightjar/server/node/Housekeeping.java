@@ -42,7 +42,7 @@ final class Housekeeping {
         parts.events.takeSnapshots(new SnapshotTrigger(
                 parts.settings.snapshotCount(),
                 snapshotIndex,
-                new Followers(parts.consensus, parts.network)::isLacking,
+                new Followers(parts.consensus, parts.network)::needLog,
                 parts.consensus::snapshot));
         closeWhen(parts.events.stopped(), parts.batcher, parts.router);
         parts.maintenance.start();

@@ -110,7 +110,7 @@ public final class Node implements AutoCloseable {
                 directory.snapshots(),
                 new ConsensusConfig.Timing(
                         settings.timing().election(), settings.timing().heartbeat()),
-                ConsensusConfig.Limits.DEFAULT,
+                ConsensusConfig.Limits.ofHeap(Runtime.getRuntime().maxMemory()),
                 settings.fsync(),
                 new ConsensusConfig.Instruments(System::nanoTime, observers.log(), disk));
     }

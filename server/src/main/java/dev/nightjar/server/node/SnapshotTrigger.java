@@ -6,7 +6,7 @@ package dev.nightjar.server.node;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.LongPredicate;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,7 +26,7 @@ final class SnapshotTrigger {
     static final long MOST_BYTES = 1L << 30;
 
     private final long entries;
-    private final LongPredicate lacking;
+    private final BooleanSupplier logNeeded;
     private final Supplier<CompletableFuture<Long>> snapshot;
     private final AtomicBoolean running = new AtomicBoolean();
     private long lastIndex;
@@ -35,12 +35,12 @@ final class SnapshotTrigger {
     /**
      * @param entries entries between snapshots
      * @param snapshotIndex where the newest snapshot ends, 0 if there is none
-     * @param lacking whether a member that is being sent the log does not have it up to an index yet
+     * @param logNeeded whether another member still needs entries that a snapshot would remove
      */
     SnapshotTrigger(
-            long entries, long snapshotIndex, LongPredicate lacking, Supplier<CompletableFuture<Long>> snapshot) {
+            long entries, long snapshotIndex, BooleanSupplier logNeeded, Supplier<CompletableFuture<Long>> snapshot) {
         this.entries = entries;
-        this.lacking = lacking;
+        this.logNeeded = logNeeded;
         this.lastIndex = snapshotIndex;
         this.snapshot = snapshot;
     }
@@ -49,7 +49,7 @@ final class SnapshotTrigger {
     void applied(long index, long bytes) {
         bytesSince += bytes;
         boolean due = index - lastIndex >= entries || bytesSince >= BYTES;
-        if (!due || running.get() || (bytesSince < MOST_BYTES && lacking.test(lastIndex))) {
+        if (!due || running.get() || (bytesSince < MOST_BYTES && logNeeded.getAsBoolean())) {
             return;
         }
         running.set(true);

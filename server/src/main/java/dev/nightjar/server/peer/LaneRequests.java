@@ -22,8 +22,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class LaneRequests implements RawCall.Listener {
 
-    /** What may be with the handler before the next request is read. */
-    static final long MAX_BYTES = 64L << 20;
+    /** What may be with the handler before the next request is read; the sender's heap may be larger than this one. */
+    private static final long MAX_BYTES =
+            Math.min(64L << 20, Runtime.getRuntime().maxMemory() / 16);
 
     private static final Status REPLACED = Status.ABORTED.withDescription("the member has come again");
 

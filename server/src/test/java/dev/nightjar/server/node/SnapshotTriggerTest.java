@@ -13,8 +13,8 @@ import org.junit.jupiter.api.Test;
 
 final class SnapshotTriggerTest {
     private final List<CompletableFuture<Long>> asked = new ArrayList<>();
-    private long others = Long.MAX_VALUE;
-    private final SnapshotTrigger trigger = new SnapshotTrigger(100, 40, index -> index > others, () -> {
+    private boolean logNeeded;
+    private final SnapshotTrigger trigger = new SnapshotTrigger(100, 40, () -> logNeeded, () -> {
         CompletableFuture<Long> snapshot = new CompletableFuture<>();
         asked.add(snapshot);
         return snapshot;
@@ -61,16 +61,16 @@ final class SnapshotTriggerTest {
 
     @Test
     void while_a_member_lacks_what_the_last_one_holds_there_is_no_other() {
-        others = 39;
+        logNeeded = true;
         trigger.applied(140, 1);
         trigger.applied(500, SnapshotTrigger.BYTES);
         assertThat(asked).isEmpty();
-        others = 40;
+        logNeeded = false;
         trigger.applied(501, 1);
         assertThat(asked).hasSize(1);
         asked.getFirst().complete(501L);
 
-        others = 500;
+        logNeeded = true;
         trigger.applied(700, SnapshotTrigger.MOST_BYTES - 1);
         assertThat(asked).hasSize(1);
         trigger.applied(701, 1);

@@ -17,6 +17,10 @@ final class Latencies {
         nanos.add(System.nanoTime() - begin);
     }
 
+    void addAll(Latencies others) {
+        nanos.addAll(others.nanos);
+    }
+
     /** So many of a hundred calls took no longer, in milliseconds. */
     double millis(int ofHundred) {
         int last = Math.max(0, (nanos.size() * ofHundred + 99) / 100 - 1);

@@ -1,0 +1,121 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fault;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.ServerKind;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** A member that was away catches up while writes go on. */
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+class ReturningMemberTest {
+    private static final Logger LOG = LoggerFactory.getLogger(ReturningMemberTest.class);
+    private static final Duration LIMIT = Duration.ofMinutes(3);
+
+    /** A leader keeps its office on a busy machine. */
+    private static final String PATIENT = "--election-timeout=5000";
+
+    private static IntFunction<PutRequest> putsOf(int valueBytes) {
+        ByteString value = ByteString.copyFrom(new byte[valueBytes]);
+        return number -> ApiClient.putRequest("key/" + number % 100_000, value);
+    }
+
+    /** Waits until a member answers a linearizable read. */
+    private static void awaitLevel(Cluster cluster, int member) {
+        try (ApiClient api = new ApiClient(cluster.server(member).endpoint())) {
+            Await.untilTaken("a read", LIMIT, () -> {
+                assertThat(cluster.server(member).isAlive())
+                        .as(cluster.server(member).output().tail())
+                        .isTrue();
+                assertThat(api.revision()).isPositive();
+            });
+        }
+    }
+
+    /** What the leader has sent to a member that stands still has to fit into its heap, and then into that member's. */
+    @Test
+    void it_may_lack_more_of_the_log_than_a_heap_holds(@TempDir Path directory) {
+        try (Cluster cluster = Cluster.start(ServerKind.NIGHTJAR, directory, 3, "-Xmx128m", PATIENT)) {
+            ApiClient leader = cluster.api(cluster.leader());
+            int away = (cluster.leader() + 1) % 3;
+            IntFunction<PutRequest> puts = putsOf(1 << 20);
+
+            cluster.server(away).halt();
+            for (int i = 0; i < 250; i++) {
+                assertThat(leader.kv().put(puts.apply(i)).hasHeader()).isTrue();
+            }
+            cluster.server(away).resume();
+            for (int i = 0; i < 50; i++) {
+                assertThat(leader.kv().put(puts.apply(i)).hasHeader()).isTrue();
+            }
+
+            awaitLevel(cluster, away);
+            cluster.awaitAgreement();
+            assertThat(IntStream.range(0, 3))
+                    .allMatch(member -> cluster.server(member).isAlive());
+        }
+    }
+
+    /** {@code -Dnightjar.clients} says how many write meanwhile. Times are told, not judged: they are the machine's. */
+    @Tag("figures")
+    @ParameterizedTest
+    @EnumSource(names = {"NIGHTJAR", "ETCD"})
+    void after_half_a_million_writes_it_costs_no_client_an_error(ServerKind kind, @TempDir Path directory) {
+        try (Cluster cluster = Cluster.start(kind, directory, 3)) {
+            ApiClient leader = cluster.api(cluster.leader());
+            int away = (cluster.leader() + 1) % 3;
+            assertThat(leader.hurry(300_000, putsOf(256)))
+                    .as("until the code is compiled")
+                    .isPositive();
+            Latencies calm = putsDuring(
+                    leader,
+                    () -> new CompletableFuture<>()
+                            .completeOnTimeout(true, 15, TimeUnit.SECONDS)
+                            .join());
+
+            cluster.server(away).kill();
+            assertThat(leader.hurry(500_000, putsOf(256))).isGreaterThan(800_000);
+            long begunNanos = System.nanoTime();
+            Latencies meanwhile = putsDuring(leader, () -> {
+                cluster.server(away).start();
+                awaitLevel(cluster, away);
+            });
+
+            LOG.info(
+                    "{}: level after {}; puts undisturbed {}, meanwhile {}",
+                    kind,
+                    Duration.ofNanos(System.nanoTime() - begunNanos),
+                    calm,
+                    meanwhile);
+            cluster.awaitAgreement();
+        }
+    }
+
+    private static Latencies putsDuring(ApiClient api, Runnable event) {
+        try (Writers writers = new Writers(api, Integer.getInteger("nightjar.clients", 100), putsOf(256))) {
+            event.run();
+            return writers.finish();
+        }
+    }
+}
