@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** What the log drives. All methods are called on the one apply thread. */
+/** What the log drives. All methods but {@link #checkSnapshot} are called on the one apply thread. */
 public interface StateMachine {
 
     /**
@@ -24,6 +24,14 @@ public interface StateMachine {
      * place and synced.
      */
     CompletableFuture<Void> saveSnapshot(Path directory) throws IOException;
+
+    /**
+     * Looks whether another member's snapshot can be loaded, before this member gives up its own for it. On the thread that
+     * has fetched it.
+     *
+     * @throws IOException if it is damaged; then it is fetched anew
+     */
+    default void checkSnapshot(Path directory) throws IOException {}
 
     /**
      * Replaces the whole state by that of a snapshot directory. Called at every start with the newest snapshot, so an

@@ -24,6 +24,9 @@ final class Backlog {
 
     private long bytes;
 
+    /** What is on its way behind refused entries is of no use. The leader begins again with a probe. */
+    private volatile boolean refusing;
+
     /** The entries of one request. */
     private record Taken(long lastIndex, int bytes) {}
 
@@ -33,14 +36,24 @@ final class Backlog {
         this.appliedIndex = appliedIndex;
     }
 
-    /** False if a request brings entries, too much waits, and some of that can be applied without them. */
+    /** Whether the engine may see a request. */
     boolean admits(AppendEntriesRequest request) {
-        if (request.getEntriesCount() == 0) {
-            return true;
+        if (request.getEntriesCount() > 0) {
+            boolean refused = refusing || isFull(request);
+            refusing = refused;
+            return !refused;
         }
+        if (PeerMessages.isProbe(request)) {
+            refusing = false;
+        }
+        return true;
+    }
+
+    /** Whether too much waits, and some of that can be applied without the entries of a request. */
+    private boolean isFull(AppendEntriesRequest request) {
         long applied = appliedIndex.getAsLong();
-        return bytesAfter(applied) < limitBytes
-                || applied >= Math.min(request.getCommittedIndex(), request.getPrevLogIndex());
+        return bytesAfter(applied) >= limitBytes
+                && applied < Math.min(request.getCommittedIndex(), request.getPrevLogIndex());
     }
 
     private synchronized long bytesAfter(long applied) {

@@ -16,6 +16,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The files of a snapshot as far as they have arrived. They outlast a broken connection and a restart, and each is named
@@ -26,6 +28,7 @@ import java.util.stream.Stream;
  * for it, and after a loss of power only the last piece is in doubt.
  */
 final class IncomingFiles {
+    private static final Logger LOG = LoggerFactory.getLogger(IncomingFiles.class);
     private static final String PARTIAL = ".part";
 
     private final Path directory;
@@ -110,11 +113,15 @@ final class IncomingFiles {
         }
     }
 
-    /** Removes all files. */
-    void clear() throws IOException {
-        if (Files.exists(directory)) {
-            removeAllBut(Set.of());
-            Files.delete(directory);
+    /** Removes all files. What cannot be removed takes room, but is in nobody's way. */
+    void clear() {
+        try {
+            if (Files.exists(directory)) {
+                removeAllBut(Set.of());
+                Files.delete(directory);
+            }
+        } catch (IOException e) {
+            LOG.warn("could not remove what was fetched of a snapshot: {}", e.toString());
         }
     }
 

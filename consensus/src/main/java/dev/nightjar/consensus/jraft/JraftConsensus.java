@@ -179,7 +179,7 @@ public final class JraftConsensus implements Consensus {
         JraftConsensus consensus = new JraftConsensus(log.config(), stateMachine, transport);
         boolean started = false;
         try {
-            consensus.open(log, voteFiles);
+            consensus.open(log, voteFiles, stateMachine);
             started = true;
             return consensus;
         } finally {
@@ -189,7 +189,7 @@ public final class JraftConsensus implements Consensus {
         }
     }
 
-    private void open(OpeningLog opening, LogFiles voteFiles) throws IOException {
+    private void open(OpeningLog opening, LogFiles voteFiles, StateMachine stateMachine) throws IOException {
         VoteStorage vote = VoteStorage.open(new StateFile(voteFiles, "vote", config.fsync()), driver::failing);
         driver.resumeAt(vote.getTerm());
         OpeningLog.Opened found = opening.finish();
@@ -208,7 +208,9 @@ public final class JraftConsensus implements Consensus {
                 });
         MemberOptions options = EngineSettings.of(config, transport, commitNews, executor);
         options.setServiceFactory(new StorageFactory(
-                new LogStorageAdapter(opened, found.configurations(), driver::failing, members, ownLog::grown), vote));
+                new LogStorageAdapter(opened, found.configurations(), driver::failing, members, ownLog::grown),
+                vote,
+                stateMachine));
         options.setFsm(driver);
         driver.connect(this::roleChanged, members::refreshSoon, commitNews::committed, this::stop);
         transport.start(receiver);

@@ -22,6 +22,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.CancellationException;
@@ -29,6 +30,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /** A snapshot on the leader's disk. One thread reads; any may {@link #cancel}. */
 final class OfferedSnapshot implements IncomingFiles.Source {
@@ -44,6 +46,15 @@ final class OfferedSnapshot implements IncomingFiles.Source {
     private final long readerId;
     private volatile CompletableFuture<ByteBuffer> underWay = new CompletableFuture<>();
     private volatile boolean canceled;
+
+    /** The leader has not sent a piece: it is not reached, or it offers the snapshot no more. */
+    static final class NotSentException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        NotSentException(@Nullable String reason) {
+            super(reason);
+        }
+    }
 
     /** @throws IllegalArgumentException if that is not how the engine says where a snapshot is */
     OfferedSnapshot(Transport transport, String address) {
@@ -61,7 +72,7 @@ final class OfferedSnapshot implements IncomingFiles.Source {
         return leader;
     }
 
-    /** Asks which files it has, and up to which entry. */
+    /** Asks which files it has, and up to which entry. The engine sends that in one piece, however long. */
     LocalSnapshotMetaTable readTable() throws IOException {
         LocalSnapshotMetaTable table = new LocalSnapshotMetaTable(new RaftOptions());
         if (!table.loadFromIoBufferAsRemote(read(Snapshot.JRAFT_SNAPSHOT_META_FILE, 0)) || !table.hasMeta()) {
@@ -105,12 +116,13 @@ final class OfferedSnapshot implements IncomingFiles.Source {
                 case GetFileResponse piece
                 when !piece.hasErrorResponse() -> piece.getData().asReadOnlyByteBuffer();
                 case GetFileResponse refusal ->
-                    throw new IOException(refusal.getErrorResponse().getErrorMsg());
-                case ErrorResponse refusal -> throw new IOException(refusal.getErrorMsg());
+                    throw new NotSentException(refusal.getErrorResponse().getErrorMsg());
+                case ErrorResponse refusal -> throw new NotSentException(refusal.getErrorMsg());
                 default -> throw new IOException("the leader's answer is not a piece of a file");
             };
         } catch (CompletionException e) {
-            throw new IOException(e.getCause());
+            throw new NotSentException(
+                    Objects.requireNonNullElse(e.getCause(), e).getMessage());
         }
     }
 

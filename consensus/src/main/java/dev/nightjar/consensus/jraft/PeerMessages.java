@@ -88,6 +88,11 @@ final class PeerMessages {
         return Kind.of(request).lane;
     }
 
+    /** Whether a leader asks where to go on with entries. The engine marks that by data of no bytes. */
+    static boolean isProbe(Message request) {
+        return request instanceof AppendEntriesRequest append && append.getEntriesCount() == 0 && append.hasData();
+    }
+
     static ByteBuffer encode(Message message) {
         int size = message.getSerializedSize();
         if (size + HEADER_BYTES > Transport.MAX_MESSAGE_BYTES) {

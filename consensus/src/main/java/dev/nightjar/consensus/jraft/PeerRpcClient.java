@@ -182,15 +182,16 @@ final class PeerRpcClient implements RpcClient {
          * after the probe that finds out where to go on; and a refusal may tell of another leader.
          */
         private boolean isShort(@Nullable Message answer) {
-            return sender != Thread.currentThread() && isSuccess(answer) && !isProbe() && commitNews.keepsUp(target);
-        }
-
-        /** The engine marks a probe by data of no bytes. */
-        private boolean isProbe() {
-            return request instanceof AppendEntriesRequest append && append.getEntriesCount() == 0 && append.hasData();
+            return sender != Thread.currentThread()
+                    && isSuccess(answer)
+                    && !PeerMessages.isProbe(request)
+                    && commitNews.keepsUp(target);
         }
 
         private void finish(@Nullable Message answer, @Nullable Throwable failure) {
+            if (request instanceof AppendEntriesRequest append && append.getEntriesCount() == 0) {
+                heartbeats.answered(target); // before the engine hears of it, which may send the next one at once
+            }
             if (answer == null) {
                 callback.complete(null, toRemoting(failure));
             } else if (isOvertaken(answer)) {
@@ -199,12 +200,8 @@ final class PeerRpcClient implements RpcClient {
                 logEnds.heard(target, answer);
                 callback.complete(answer, null);
             }
-            if (request instanceof AppendEntriesRequest append) {
-                if (append.getEntriesCount() > 0) {
-                    commitNews.answered(target, append, isSuccess(answer));
-                } else {
-                    heartbeats.answered(target);
-                }
+            if (request instanceof AppendEntriesRequest append && append.getEntriesCount() > 0) {
+                commitNews.answered(target, append, isSuccess(answer));
             }
             installing.remove(target, this);
         }
@@ -215,7 +212,7 @@ final class PeerRpcClient implements RpcClient {
          */
         private boolean isOvertaken(Message answer) {
             return request instanceof AppendEntriesRequest append
-                    && (append.getEntriesCount() > 0 || isProbe())
+                    && (append.getEntriesCount() > 0 || PeerMessages.isProbe(request))
                     && answer instanceof AppendEntriesResponse refusal
                     && !refusal.getSuccess()
                     && refusal.getTerm() <= append.getTerm()

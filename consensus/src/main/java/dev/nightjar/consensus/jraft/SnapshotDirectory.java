@@ -14,6 +14,7 @@ import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotStorage;
 import com.alipay.sofa.jraft.util.Utils;
 import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.Transport;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -35,12 +36,14 @@ final class SnapshotDirectory extends LocalSnapshotStorage {
     private final String path;
     private final Transport transport;
     private final IncomingFiles incoming;
+    private final StateMachine stateMachine;
 
     /** The fetched snapshot that the state machine has loaded, or is about to. */
     private final AtomicReference<@Nullable SnapshotReader> fetched = new AtomicReference<>();
 
-    SnapshotDirectory(MemberOptions options) {
+    SnapshotDirectory(MemberOptions options, StateMachine stateMachine) {
         super(options.getSnapshotUri(), null, options.getRaftOptions());
+        this.stateMachine = stateMachine;
         path = options.getSnapshotUri();
         transport = options.transport();
         incoming = new IncomingFiles(Path.of(path), options.getRaftOptions().isSync());
@@ -49,8 +52,8 @@ final class SnapshotDirectory extends LocalSnapshotStorage {
     /** Begins a snapshot of this member's own: so it follows the log, and needs no files of the leader's any more. */
     @Override
     public SnapshotWriter create() {
+        incoming.clear();
         try {
-            incoming.clear();
             return begin();
         } catch (IOException e) {
             throw new ConsensusException(ProposalFailure.STOPPED, "no snapshot: " + e.getMessage());
@@ -77,7 +80,7 @@ final class SnapshotDirectory extends LocalSnapshotStorage {
         }
     }
 
-    /** Makes durable files the newest snapshot, by links under the given names. */
+    /** Makes durable files the newest snapshot, by links under the given names, unless they are damaged. */
     void add(SnapshotMeta meta, Map<String, Path> files) throws IOException {
         try (SnapshotWriter writer = begin()) {
             writer.setError(RaftError.ECANCELED, "not complete"); // which makes it go away when it is closed
@@ -86,11 +89,21 @@ final class SnapshotDirectory extends LocalSnapshotStorage {
                 Files.createDirectories(link.getParent());
                 Files.createLink(link, file.getValue());
             }
+            check(Path.of(writer.getPath()));
             Snapshots.register(writer, meta);
             writer.reset();
         }
         if (getLastSnapshotIndex() != meta.getLastIncludedIndex()) { // the engine does not throw for all that fails
             throw new IOException("cannot write to " + path);
+        }
+    }
+
+    private void check(Path snapshot) throws IOException {
+        try {
+            stateMachine.checkSnapshot(snapshot);
+        } catch (IOException | RuntimeException e) {
+            incoming.clear();
+            throw new IOException("it is damaged, on the leader's disk or on this one: " + e.getMessage(), e);
         }
     }
 

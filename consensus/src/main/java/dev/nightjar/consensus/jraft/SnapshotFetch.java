@@ -31,8 +31,11 @@ import org.slf4j.LoggerFactory;
 final class SnapshotFetch extends SnapshotCopier {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotFetch.class);
 
-    /** Before the leader hears of a failure: its next offer comes at once, and a full disk stays full for a while. */
-    private static final Duration REST = Duration.ofSeconds(1);
+    /** Before the leader hears of a failure, as its next offer comes at once. */
+    private static final Duration SHORT_REST = Duration.ofSeconds(1);
+
+    /** The same for what lasts, such as a full disk or a damaged file. Another leader ends it. */
+    private static final Duration LONG_REST = Duration.ofSeconds(10);
 
     private final OfferedSnapshot offered;
     private final IncomingFiles incoming;
@@ -61,12 +64,10 @@ final class SnapshotFetch extends SnapshotCopier {
             LOG.atInfo()
                     .addKeyValue("remote-peer-id", offered.leader().toString())
                     .log("stopped receiving database snapshot");
+        } catch (OfferedSnapshot.NotSentException e) {
+            failed(e.getMessage(), SHORT_REST);
         } catch (IOException | RuntimeException e) {
-            LOG.atWarn()
-                    .addKeyValue("remote-peer-id", offered.leader().toString())
-                    .addKeyValue("error", e.toString())
-                    .log("failed to receive database snapshot");
-            rest();
+            failed(e.toString(), LONG_REST);
         }
     }
 
@@ -89,9 +90,13 @@ final class SnapshotFetch extends SnapshotCopier {
         snapshots.add(table.getMeta(), arrived);
     }
 
-    private void rest() {
+    private void failed(@Nullable String error, Duration rest) {
+        LOG.atWarn()
+                .addKeyValue("remote-peer-id", offered.leader().toString())
+                .addKeyValue("error", error)
+                .log("failed to receive database snapshot");
         try {
-            var _ = canceled.await(REST.toMillis(), TimeUnit.MILLISECONDS);
+            var _ = canceled.await(rest.toMillis(), TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -12,14 +12,16 @@ import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.storage.LogStorage;
 import com.alipay.sofa.jraft.storage.RaftMetaStorage;
 import com.alipay.sofa.jraft.storage.SnapshotStorage;
+import dev.nightjar.consensus.StateMachine;
 
 /**
  * Hands our open log and vote file to the engine; snapshots are nearly the engine's own.
  *
  * @param log the member's log
  * @param vote the member's vote
+ * @param stateMachine checks the snapshots of others
  */
-record StorageFactory(LogStorage log, RaftMetaStorage vote) implements JRaftServiceFactory {
+record StorageFactory(LogStorage log, RaftMetaStorage vote, StateMachine stateMachine) implements JRaftServiceFactory {
 
     @Override
     public LogStorage createLogStorage(String uri, RaftOptions options) {
@@ -33,7 +35,7 @@ record StorageFactory(LogStorage log, RaftMetaStorage vote) implements JRaftServ
 
     @Override
     public SnapshotStorage createSnapshotStorage(NodeOptions options) {
-        return new SnapshotDirectory((MemberOptions) options);
+        return new SnapshotDirectory((MemberOptions) options, stateMachine);
     }
 
     @Override

@@ -33,15 +33,22 @@ final class BacklogTest {
     }
 
     @Test
-    void entries_are_refused_until_some_are_applied() {
+    void entries_are_refused_until_some_are_applied_and_the_leader_begins_again() {
         assertThat(backlog.admits(entry(13, 50))).isFalse();
         applied = 11;
+        assertThat(backlog.admits(entry(14, 50))).isFalse();
+        assertThat(backlog.admits(entry(13, 50).toBuilder()
+                        .clearEntries()
+                        .setData(ByteString.EMPTY)
+                        .buildPartial()))
+                .isTrue();
         assertThat(backlog.admits(entry(13, 50))).isTrue();
     }
 
     @Test
     void a_heartbeat_is_never_refused() {
-        assertThat(backlog.admits(entry(13, 50).toBuilder().clearEntries().buildPartial()))
+        assertThat(backlog.admits(
+                        entry(13, 50).toBuilder().clearEntries().clearData().buildPartial()))
                 .isTrue();
     }
 

@@ -89,7 +89,7 @@ record Checkpoint(long endPosition, FrameInfo last) {
     }
 
     /** Checks a checkpoint, in which nothing may be left to repair: its files are shared with whoever made it. */
-    private static Recovery.Result requireWhole(FileSystem files, Path checkpoint) throws IOException {
+    static Recovery.Result requireWhole(FileSystem files, Path checkpoint) throws IOException {
         Recovery.Inspection inspection = read(files, checkpoint).inspect(files, checkpoint);
         if (!inspection.findings().isEmpty()) {
             Finding finding = inspection.findings().getFirst();

@@ -154,14 +154,6 @@ public final class SegmentLog implements RecordStore {
         }
     }
 
-    /**
-     * The index of the consensus log's entry at which a checkpoint ends, as its manifest says; its files are not
-     * checked.
-     */
-    public static long appliedIndexOf(FileSystem files, Path checkpoint) throws IOException {
-        return Checkpoint.read(files, checkpoint).last().appliedIndex();
-    }
-
     // ---- any thread
 
     @Override

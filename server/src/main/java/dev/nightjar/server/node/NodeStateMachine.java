@@ -10,8 +10,8 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Applier;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.storage.Checkpoints;
 import dev.nightjar.core.storage.FileSystem;
-import dev.nightjar.core.storage.SegmentLog;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -171,9 +171,14 @@ final class NodeStateMachine implements StateMachine {
     }
 
     @Override
+    public void checkSnapshot(Path directory) throws IOException {
+        Checkpoints.check(FileSystem.real(), directory);
+    }
+
+    @Override
     public void loadSnapshot(Path directory, long lastIncludedIndex) throws IOException {
         // Not the engine's index: what lies between the two are entries of its own, which the store never sees.
-        long snapshotEnd = SegmentLog.appliedIndexOf(FileSystem.real(), directory);
+        long snapshotEnd = Checkpoints.appliedIndexOf(FileSystem.real(), directory);
         if (snapshotEnd <= store.appliedIndex()) {
             return;
         }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.verify.fault;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -12,8 +13,14 @@ import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
 import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ServerUnderTest;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
@@ -74,6 +81,42 @@ class ReturningMemberTest {
             cluster.awaitAgreement();
             assertThat(IntStream.range(0, 3))
                     .allMatch(member -> cluster.server(member).isAlive());
+        }
+    }
+
+    @Test
+    void it_refuses_a_damaged_snapshot_and_takes_that_of_the_next_leader(@TempDir Path directory) throws IOException {
+        try (Cluster cluster = Cluster.start(ServerKind.NIGHTJAR, directory, 3, "--snapshot-count=10", PATIENT)) {
+            int leader = cluster.leader();
+            int away = (leader + 1) % 3;
+            ServerUnderTest sender = cluster.server(leader);
+            cluster.server(away).kill();
+            Await.until("a log that is cut", LIMIT, () -> {
+                cluster.api(leader).put("key", "value");
+                return sender.output().lines().stream()
+                                .filter(line -> line.contains("saved snapshot"))
+                                .count()
+                        > 3;
+            });
+            damageOldestSegment(sender.dataDirectory());
+
+            cluster.server(away).launch();
+            assertThat(cluster.server(away).output().await("it is damaged", LIMIT))
+                    .contains("failed to receive database snapshot");
+            cluster.server(away).kill();
+            sender.kill();
+            cluster.server(away).start();
+
+            awaitLevel(cluster, away);
+            cluster.awaitAgreement();
+        }
+    }
+
+    /** Snapshots have links to it. */
+    private static void damageOldestSegment(Path dataDirectory) throws IOException {
+        try (FileChannel file =
+                FileChannel.open(Collections.min(StoreDamage.segments(dataDirectory)), StandardOpenOption.WRITE)) {
+            file.write(ByteBuffer.wrap("damage".getBytes(UTF_8)), file.size() / 2);
         }
     }
 

@@ -48,7 +48,7 @@ final class StoreDamage {
         }
     }
 
-    private static List<Path> segments(Path dataDirectory) throws IOException {
+    static List<Path> segments(Path dataDirectory) throws IOException {
         try (Stream<Path> files = Files.walk(dataDirectory.resolve("store"))) {
             return files.filter(file ->
                             file.toString().endsWith(".seg") || file.toString().endsWith(".pack"))
