@@ -4,7 +4,6 @@
  */
 package dev.nightjar.consensus;
 
-import dev.nightjar.consensus.Transport.Lane;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.HashSet;
