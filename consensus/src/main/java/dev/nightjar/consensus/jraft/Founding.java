@@ -38,21 +38,22 @@ final class Founding {
         Files.createDirectories(snapshot);
         founder.save(snapshot);
         LocalSnapshotMetaTable table = new LocalSnapshotMetaTable(new RaftOptions());
-        try (Stream<Path> paths = Files.walk(snapshot)) {
-            for (Path path : paths.toList()) {
-                if (Files.isDirectory(path)) {
-                    DiskFiles.syncDirectory(path);
-                } else if (!table.addFile(snapshot.relativize(path).toString(), SnapshotFiles.describe(path))) {
-                    throw new IOException("cannot add " + path + " to the snapshot");
-                }
-            }
-        }
         SnapshotMeta.Builder meta = SnapshotMeta.newBuilder()
                 .setLastIncludedIndex(ConsensusEngine.FOUNDED_INDEX)
                 .setLastIncludedTerm(ConsensusEngine.FOUNDED_TERM);
         config.initialVoters()
                 .forEach(voter -> meta.addPeers(PeerIds.peerOf(voter).toString()));
         table.setMeta(meta.build());
+        try (Stream<Path> paths = Files.walk(snapshot)) {
+            for (Path path : paths.toList()) {
+                if (Files.isDirectory(path)) {
+                    DiskFiles.syncDirectory(path);
+                } else if (!table.addFile(
+                        snapshot.relativize(path).toString(), SnapshotFiles.describe(path, table.getMeta()))) {
+                    throw new IOException("cannot add " + path + " to the snapshot");
+                }
+            }
+        }
         if (!table.saveToFile(
                 snapshot.resolve(Snapshot.JRAFT_SNAPSHOT_META_FILE).toString())) {
             throw new IOException("cannot write the list of the snapshot's files in " + snapshot);

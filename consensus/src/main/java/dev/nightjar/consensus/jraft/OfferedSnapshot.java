@@ -75,8 +75,10 @@ final class OfferedSnapshot implements IncomingFiles.Source {
     /** Asks which files it has, and up to which entry. The engine sends that in one piece, however long. */
     LocalSnapshotMetaTable readTable() throws IOException {
         LocalSnapshotMetaTable table = new LocalSnapshotMetaTable(new RaftOptions());
-        if (!table.loadFromIoBufferAsRemote(read(Snapshot.JRAFT_SNAPSHOT_META_FILE, 0)) || !table.hasMeta()) {
-            throw new IOException("the leader's list of files is damaged");
+        if (!table.loadFromIoBufferAsRemote(read(Snapshot.JRAFT_SNAPSHOT_META_FILE, 0))
+                || !table.hasMeta()
+                || !SnapshotFiles.matchesChecksum(table)) {
+            throw new IOException("it is damaged on the leader's disk, in the list of its files and members");
         }
         return table;
     }

@@ -5,10 +5,12 @@
 package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.entity.LocalFileMetaOutter.LocalFileMeta;
+import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.storage.snapshot.Snapshot;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotMetaTable;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnknownFieldSet;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -19,27 +21,48 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import java.util.zip.CRC32C;
 
 /**
  * The files of the newest snapshot, checked before the engine looks at them: it takes a snapshot that it cannot read
  * for none, and misses a file only when it has to send it. What is inside the files the state machine checks when it
- * loads them. Used by the thread that starts a member.
+ * gets or loads them. Used by the thread that starts a member.
  */
 final class SnapshotFiles {
+    /** A field of our own in what the engine notes of a file; it passes on what it does not know. */
+    private static final int CHECKSUM_FIELD = 100;
+
     private SnapshotFiles() {}
 
     /**
      * What is noted of a file when a snapshot is taken: its size, and for one of several pieces a tag by which a member
      * that has fetched some of it knows it again. Snapshots share files by links, so that can be had without reading them.
+     * Each also carries a checksum of the snapshot's index, term and members, for which the engine has no place.
      */
-    static LocalFileMeta describe(Path file) throws IOException {
+    static LocalFileMeta describe(Path file, SnapshotMeta snapshot) throws IOException {
         BasicFileAttributes found = Files.readAttributes(file, BasicFileAttributes.class);
         ByteBuffer size = ByteBuffer.allocate(Long.BYTES).putLong(0, found.size());
         LocalFileMeta.Builder meta = LocalFileMeta.newBuilder().setUserMeta(ByteString.copyFrom(size));
         if (found.size() > RequestReceiver.MAX_CHUNK_BYTES && found.fileKey() != null) {
             meta.setChecksum(found.fileKey() + " " + found.lastModifiedTime().to(TimeUnit.NANOSECONDS));
         }
-        return meta.build();
+        UnknownFieldSet.Builder own = UnknownFieldSet.newBuilder().mergeVarintField(CHECKSUM_FIELD, checksum(snapshot));
+        return meta.setUnknownFields(own.build()).build();
+    }
+
+    /** Whether index, term and members are as they were written; true for a snapshot from before they had a checksum. */
+    static boolean matchesChecksum(LocalSnapshotMetaTable table) {
+        int found = checksum(table.getMeta());
+        return table.listFiles().stream()
+                .flatMap(name ->
+                        table.getFileMeta(name).getUnknownFields().getField(CHECKSUM_FIELD).getVarintList().stream())
+                .allMatch(noted -> noted == found);
+    }
+
+    private static int checksum(SnapshotMeta snapshot) {
+        CRC32C crc = new CRC32C();
+        crc.update(snapshot.toByteArray());
+        return (int) crc.getValue();
     }
 
     /** The size that was noted of a file, negative if none was. */
@@ -116,6 +139,9 @@ final class SnapshotFiles {
         }
         if (!table.hasMeta() || table.getMeta().getLastIncludedIndex() != index) {
             throw new IOException(list + ": the list of a snapshot's files is damaged: it is not of entry " + index);
+        }
+        if (!matchesChecksum(table)) {
+            throw new IOException(list + ": the snapshot's term and members do not match their checksum");
         }
         return table;
     }

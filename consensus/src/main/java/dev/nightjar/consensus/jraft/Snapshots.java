@@ -69,7 +69,7 @@ final class Snapshots {
             for (Path path : paths.toList()) {
                 if (Files.isDirectory(path)) {
                     DiskFiles.syncDirectory(path);
-                } else if (!writer.addFile(directory.relativize(path).toString(), SnapshotFiles.describe(path))) {
+                } else if (!writer.addFile(directory.relativize(path).toString(), SnapshotFiles.describe(path, meta))) {
                     throw new IOException("cannot add " + path);
                 }
             }

@@ -7,6 +7,7 @@ package dev.nightjar.consensus.jraft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotMetaTable;
 import dev.nightjar.consensus.Transport;
@@ -31,7 +32,7 @@ final class OfferedSnapshotTest {
 
     private static UUID idOf(String address, String name, Path file) throws IOException {
         LocalSnapshotMetaTable table = new LocalSnapshotMetaTable(new RaftOptions());
-        table.addFile(name, SnapshotFiles.describe(file));
+        table.addFile(name, SnapshotFiles.describe(file, SnapshotMeta.getDefaultInstance()));
         return new OfferedSnapshot(Transport.none(), address)
                 .files(table)
                 .getFirst()

@@ -14,6 +14,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -128,6 +129,15 @@ class StartChecksTest {
                 .orElseThrow();
         Files.write(newer, older);
         assertRefused(newer, "it is not of entry");
+    }
+
+    @Test
+    void a_snapshot_in_which_a_voter_has_become_another() throws Exception {
+        run(1);
+        Path list = snapshots().resolve("snapshot_" + newestSnapshot() + "/__raft_snapshot_meta");
+        String content = Files.readString(list, StandardCharsets.ISO_8859_1);
+        Files.writeString(list, content.replaceFirst("[0-9a-e]:1", "f:1"), StandardCharsets.ISO_8859_1);
+        assertRefused(list, "checksum");
     }
 
     @Test

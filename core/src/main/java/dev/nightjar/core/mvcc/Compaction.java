@@ -186,6 +186,7 @@ public final class Compaction implements RecordStore.Owner {
      *
      * @param thorough whether to rewrite files for little gain too, not only those that are half dead
      * @return whether to go on
+     * @throws dev.nightjar.core.storage.CorruptStoreException if a file that is to be copied is damaged
      * @throws IOException if new files cannot be written; nothing is lost, and the work may be tried again
      */
     public synchronized boolean packStep(boolean thorough) throws IOException {

@@ -283,8 +283,9 @@ final class Packing {
         return true;
     }
 
-    private void copyFrame(RecordStore.Owner owner) {
+    private void copyFrame(RecordStore.Owner owner) throws CorruptStoreException {
         Segment segment = run.get(source);
+        segment.checkFrame(offset);
         long end = FrameFormat.end(segment.memory(), offset);
         info = FrameFormat.info(segment.memory(), offset);
         for (long at = offset + FrameFormat.HEADER_BYTES; at < end; ) {

@@ -49,6 +49,7 @@ public interface RecordStore extends AutoCloseable {
      * Does one bounded piece of the work of giving back the space of released records.
      *
      * @return whether to go on
+     * @throws CorruptStoreException if a file that is to be copied is damaged
      * @throws IOException if new files cannot be written; nothing is lost, and the work may be tried again
      */
     boolean packStep(Owner owner) throws IOException;
@@ -160,6 +161,11 @@ public interface RecordStore extends AutoCloseable {
 
         /** The changes with {@code from <= revision <= to}, in order, for one thread that may pause anywhere. */
         Cursor cursor(long from, long to);
+
+        /** The same, for copies: where there are checksums, damage ends it with an {@link java.io.UncheckedIOException}. */
+        default Cursor checkingCursor(long from, long to) {
+            return cursor(from, to);
+        }
     }
 
     /** A walk over changes. One thread. */

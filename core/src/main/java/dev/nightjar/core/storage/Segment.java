@@ -122,6 +122,17 @@ final class Segment {
         return end == SegmentHeader.BYTES;
     }
 
+    /** For whoever copies a frame's records under new checksums, which would hide for good what a disk has made of them. */
+    void checkFrame(long offset) throws CorruptStoreException {
+        long limit = end; // first: what lies below it is in the map that is read after it
+        MemorySegment written = memory.asSlice(0, limit);
+        FrameFormat.Origin origin = new FrameFormat.Origin(header.storeId(), Place.of(header.fileId(), offset));
+        FrameFormat.Header frame = FrameFormat.readHeader(written, offset, origin);
+        if (frame == null || !FrameFormat.isPayloadValid(written, offset, frame)) {
+            throw new CorruptStoreException(path, offset, "the frame does not match its checksum");
+        }
+    }
+
     // ---- apply thread, or recovery before anybody else knows the segment
 
     /** Writes a frame at the end and lets readers see it. */

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.storage;
 
+import java.io.UncheckedIOException;
 import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
 
@@ -13,6 +14,7 @@ final class SegmentCursor implements RecordStore.Cursor {
     private final Segment[] segments;
     private final long from;
     private final long to;
+    private final boolean checking;
 
     /** The segment that comes next. */
     private int nextSegment;
@@ -23,11 +25,12 @@ final class SegmentCursor implements RecordStore.Cursor {
     private long frameEnd;
     private long limit;
 
-    SegmentCursor(Segment[] segments, int first, long from, long to) {
+    SegmentCursor(Segment[] segments, int first, long from, long to, boolean checking) {
         this.segments = segments;
         this.nextSegment = first;
         this.from = from;
         this.to = to;
+        this.checking = checking;
     }
 
     @Override
@@ -50,6 +53,9 @@ final class SegmentCursor implements RecordStore.Cursor {
         while (frameEnd < limit || nextSegment()) {
             at = frameEnd + FrameFormat.HEADER_BYTES;
             long start = frameEnd;
+            if (checking && start < limit) {
+                check(start);
+            }
             frameEnd = FrameFormat.end(memory, start);
             if (FrameFormat.lastRevision(memory, start) < from) {
                 at = frameEnd;
@@ -58,6 +64,14 @@ final class SegmentCursor implements RecordStore.Cursor {
             }
         }
         return false;
+    }
+
+    private void check(long frame) {
+        try {
+            segments[nextSegment - 1].checkFrame(frame);
+        } catch (CorruptStoreException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     private boolean nextSegment() {

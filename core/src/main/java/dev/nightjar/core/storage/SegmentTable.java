@@ -154,7 +154,12 @@ final class SegmentTable implements RecordStore.Snapshot {
 
     @Override
     public RecordStore.Cursor cursor(long from, long to) {
-        return new SegmentCursor(order, indexOfRevision(from), from, to);
+        return new SegmentCursor(order, indexOfRevision(from), from, to, false);
+    }
+
+    @Override
+    public RecordStore.Cursor checkingCursor(long from, long to) {
+        return new SegmentCursor(order, indexOfRevision(from), from, to, true);
     }
 
     @Override

@@ -20,7 +20,9 @@ import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.HostileFileSystem;
 import dev.nightjar.core.storage.SegmentLog;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -109,6 +111,24 @@ class PackingFaultTest {
                 pack(store);
                 assertThat(store.compaction().packStep(false)).isFalse();
                 assertThat(range(store, all())).isEqualTo(state);
+            }
+        }
+    }
+
+    @Test
+    void damageIsNeitherPackedNorBackedUpUnderNewChecksums() throws IOException {
+        try (MvccStore store = MvccStore.open(log(files, "/store"))) {
+            StoreSteps.put(store, "kept", "canary");
+            overwrite(store, 300);
+            Path first = DATA.resolve(Collections.min(files.list(DATA)));
+            files.flip(first, new String(files.content(first), StandardCharsets.ISO_8859_1).indexOf("canary"), 1);
+
+            assertThatThrownBy(() -> compactAndPack(store))
+                    .isInstanceOf(CorruptStoreException.class)
+                    .hasMessageContaining(first + ", offset");
+            assertThat(files.list(DATA)).noneMatch(name -> name.endsWith(".tmp") || name.endsWith(".pack"));
+            try (PinnedHistory history = PinnedHistory.of(store)) {
+                assertThatThrownBy(() -> history.walk().next()).hasCauseInstanceOf(CorruptStoreException.class);
             }
         }
     }

@@ -6,6 +6,7 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.core.mvcc.KvHash;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.storage.CorruptStoreException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -284,6 +285,9 @@ final class StoreMaintenance {
             if (!compacting || blocked) {
                 packed(null);
             }
+        } catch (CorruptStoreException | RuntimeException | Error e) {
+            failure.accept(e);
+            packed(new IllegalStateException(e));
         } catch (IOException e) {
             if (lending.test(e)) {
                 later(this::packStep, BLOCKED_PAUSE_MILLIS);
@@ -293,9 +297,6 @@ final class StoreMaintenance {
             packing = false;
             LOG.atWarn().addKeyValue("error", e.toString()).log("failed to give back disk space");
             packed(e);
-        } catch (RuntimeException | Error e) {
-            failure.accept(e);
-            packed(new IllegalStateException(e));
         }
     }
 

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
@@ -17,6 +18,8 @@ import dev.nightjar.verify.driver.ServerUnderTest;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
@@ -84,12 +87,21 @@ class ReturningMemberTest {
         }
     }
 
-    @Test
-    void it_refuses_a_damaged_snapshot_and_takes_that_of_the_next_leader(@TempDir Path directory) throws IOException {
+    /** What a bad disk changes. */
+    enum Damage {
+        RECORDS,
+        VOTERS
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void it_refuses_a_damaged_snapshot_and_takes_that_of_the_next_leader(Damage damage, @TempDir Path directory)
+            throws IOException {
         try (Cluster cluster = Cluster.start(ServerKind.NIGHTJAR, directory, 3, "--snapshot-count=10", PATIENT)) {
             int leader = cluster.leader();
             int away = (leader + 1) % 3;
             ServerUnderTest sender = cluster.server(leader);
+            long voter = cluster.id(leader);
             cluster.server(away).kill();
             Await.until("a log that is cut", LIMIT, () -> {
                 cluster.api(leader).put("key", "value");
@@ -98,7 +110,10 @@ class ReturningMemberTest {
                                 .count()
                         > 3;
             });
-            damageOldestSegment(sender.dataDirectory());
+            switch (damage) {
+                case RECORDS -> damageOldestSegment(sender.dataDirectory());
+                case VOTERS -> damageVoter(sender.dataDirectory(), voter);
+            }
 
             cluster.server(away).launch();
             assertThat(cluster.server(away).output().await("it is damaged", LIMIT))
@@ -109,6 +124,16 @@ class ReturningMemberTest {
 
             awaitLevel(cluster, away);
             cluster.awaitAgreement();
+        }
+    }
+
+    private static void damageVoter(Path dataDirectory, long voter) throws IOException {
+        for (Path snapshot : ConsensusEngine.snapshots(dataDirectory.resolve("snap"))) {
+            Path list = snapshot.resolve("__raft_snapshot_meta");
+            String content = Files.readString(list, StandardCharsets.ISO_8859_1);
+            String damaged = content.replace(Long.toHexString(voter), Long.toHexString(voter ^ 1));
+            // In place: the leader reads it all the time, and would end for an empty one.
+            Files.writeString(list, damaged, StandardCharsets.ISO_8859_1, StandardOpenOption.WRITE);
         }
     }
 
