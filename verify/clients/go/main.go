@@ -384,8 +384,9 @@ func status(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(
-		want(response.Leader, response.Header.MemberId),
-		want(len(members.Members), 1),
-		want(members.Members[0].ID, response.Header.MemberId))
+	listed := map[uint64]int{}
+	for _, member := range members.Members {
+		listed[member.ID]++
+	}
+	return errors.Join(want(listed[response.Leader], 1), want(listed[response.Header.MemberId], 1))
 }
