@@ -388,5 +388,8 @@ func status(ctx context.Context) error {
 	for _, member := range members.Members {
 		listed[member.ID]++
 	}
-	return errors.Join(want(listed[response.Leader], 1), want(listed[response.Header.MemberId], 1))
+	return errors.Join(
+		want(fmt.Sprint(len(members.Members)), os.Getenv("MEMBERS")),
+		want(listed[response.Leader], 1),
+		want(listed[response.Header.MemberId], 1))
 }

@@ -68,7 +68,11 @@ class GoClientTest {
                 .resolve("client");
         List<String> command = new ArrayList<>(List.of(program.toString()));
         command.addAll(arguments());
-        Commands.Result result = Commands.attempt(source, Duration.ofMinutes(2), command, Map.of());
+        Commands.Result result = Commands.attempt(
+                source,
+                Duration.ofMinutes(2),
+                command,
+                Map.of("MEMBERS", fresh.kind().isCluster() ? "3" : "1"));
         ClientSteps.assertAllOk(
                 result,
                 "put-get",
