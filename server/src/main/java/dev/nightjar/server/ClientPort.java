@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server;
 
+import dev.nightjar.server.observe.Metrics;
+import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.api.etcdserverpb.AuthGrpc;
 import dev.nightjar.api.etcdserverpb.ClusterGrpc;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
@@ -61,6 +63,9 @@ final class ClientPort {
     /** File descriptors that are kept back for the server's own files. */
     private static final int OWN_DESCRIPTORS = 150;
 
+    /** A request in JSON may have twice the size of its message, and is then converted to that message. */
+    private static final int REQUEST_COPIES = 3;
+
     private ClientPort() {}
 
     /**
@@ -75,6 +80,7 @@ final class ClientPort {
             throws StartFailure {
         WireServer.Builder builder = WireServer.builder(loops)
                 .limits(limits(config))
+                .budget(outside.budget())
                 .observer(outside.wire())
                 .reusePort(config.sockets().reusePort());
         ServerConfig.Requests requests = config.requests();
@@ -107,7 +113,7 @@ final class ClientPort {
         handlers.replaceAll(outside.tracing());
         handlers.forEach(builder::raw);
         Gateway json = config.http().gateway()
-                ? new Gateway(handlers, outside.wire(), requests.maxMessageBytes(), node.conversions())
+                ? new Gateway(handlers, outside.wire(), requests.maxMessageBytes(), node.conversions(), authority::recognize)
                 : null;
         HttpHandler pages = outside.http().apply(json);
         List<ServerUrl> httpUrls = config.http().listenUrls();
@@ -121,7 +127,7 @@ final class ClientPort {
         if (ServerUrl.firstSecure(urls) != null) {
             builder.tls(PortTls.forClients(config));
         }
-        WireServer http = HttpPort.open(config, loops, httpUrls, pages);
+        WireServer http = HttpPort.open(config, loops, httpUrls, pages, outside.budget());
         try {
             return new Opened(builder.start(), http);
         } catch (ListenException e) {
@@ -153,6 +159,7 @@ final class ClientPort {
      * @param http makes what serves everything but gRPC, given who serves the paths of the JSON gateway, if anybody does
      * @param tokens of users
      * @param tracing wraps the handlers of methods, which it is given with their names
+     * @param budget limits the memory of connections, calls and requests
      */
     record Outside(
             WireObserver wire,
@@ -160,7 +167,8 @@ final class ClientPort {
             RequestObserver requests,
             Function<@Nullable HttpHandler, HttpHandler> http,
             Tokens tokens,
-            BiFunction<String, RawHandler, RawHandler> tracing) {}
+            BiFunction<String, RawHandler, RawHandler> tracing,
+ RequestBudget budget) {}
 
     /** Methods whose calls last until the client ends them. */
     static final Set<String> ENDLESS = Set.of(
@@ -225,6 +233,15 @@ final class ClientPort {
                 ClusterGrpc.getMemberPromoteMethod(),
                 HealthGrpc.getCheckMethod(),
                 HealthGrpc.getWatchMethod());
+    }
+
+    /** Returns the budget that all ports for clients and monitoring share, and publishes its metrics. */
+    static RequestBudget budget(ServerConfig config, Metrics metrics) {
+        RequestBudget budget = RequestBudget.ofHeap((long) REQUEST_COPIES * config.requests().maxMessageBytes());
+        metrics.requestBudgetUsed.follow(budget::usedBytes);
+        metrics.requestBudgetLimit.follow(budget::limitBytes);
+        metrics.requestBudgetRejections.follow(budget::rejections);
+        return budget;
     }
 
     static WireLimits limits(ServerConfig config) {

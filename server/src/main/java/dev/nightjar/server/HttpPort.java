@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server;
 
+import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.wire.EventLoops;
@@ -32,10 +33,11 @@ final class HttpPort {
      * @param pages what is served
      * @throws StartFailure if one of the addresses cannot be listened on; none is then
      */
-    static WireServer open(ServerConfig config, EventLoops loops, List<ServerUrl> urls, HttpHandler pages)
+    static WireServer open(ServerConfig config, EventLoops loops, List<ServerUrl> urls, HttpHandler pages, RequestBudget budget)
             throws StartFailure {
         WireServer.Builder builder = WireServer.builder(loops)
                 .limits(ClientPort.limits(config))
+                .budget(budget)
                 .http(pages)
                 .reusePort(config.sockets().reusePort());
         ListenAddresses.places(urls).forEach(builder::listen);

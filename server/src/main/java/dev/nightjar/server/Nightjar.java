@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server;
 
+import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.server.bootstrap.Bootstrap;
@@ -163,7 +164,8 @@ public final class Nightjar implements AutoCloseable {
                             metrics, ClientPort.methods(), config.monitoring().extensive()),
                     ClientPort.ENDLESS);
             MonitoringPages monitoring = new MonitoringPages(new NodeHealth(node), metrics, node.scrapes());
-            WireServer metricsPort = HttpPort.open(config, loops, config.http().metricsUrls(), monitoring);
+            RequestBudget budget = ClientPort.budget(config, metrics);
+            WireServer metricsPort = HttpPort.open(config, loops, config.http().metricsUrls(), monitoring, budget);
             undo.push(metricsPort::stopListening);
             awaitPublished(node);
             HeaderWriter headers = new HeaderWriter(
@@ -181,7 +183,7 @@ public final class Nightjar implements AutoCloseable {
                             new RequestMetrics(metrics, node.counts(), slow),
                             clientPages(config.http(), node, monitoring),
                             tokens,
-                            traces::of));
+                            traces::of, budget));
             StartDefragmentation.begin(node, config.storage().startDefragMegabytes());
             undo.clear();
             return new Nightjar(config, loops, node, new Ports(clients, metricsPort, calls, traces, peers));

@@ -29,6 +29,15 @@ public interface CallConnection {
         return null;
     }
 
+    /** Returns whether {@link #markAuthenticated} was called on this connection. */
+    boolean isAuthenticated();
+
+    /**
+     * Notes that the client has presented valid credentials, or needs none. Until then its connection gets only a small
+     * part of the {@link RequestBudget}. This grants no permission.
+     */
+    void markAuthenticated();
+
     /** What all calls of this connection share under a key; made by the first one that asks. */
     <T> T ofConnection(AttributeKey<T> key, Supplier<T> first);
 

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.wire;
 
+import org.jspecify.annotations.Nullable;
+import java.util.Objects;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.http2.Http2Stream;
@@ -18,16 +20,26 @@ import java.io.IOException;
 final class CallInput implements MessageAssembler.Sink {
 
     private static final Status CUT_OFF = Status.INTERNAL.withDescription("unexpected EOF");
-    private static final Status HOLDS_TOO_MUCH =
-            Status.RESOURCE_EXHAUSTED.withDescription("too many unfinished requests");
     private static final Status NOT_COMPRESSED =
             Status.INTERNAL.withDescription("grpc: compressed flag set with identity or empty encoding");
+
+    /**
+     * A message that expands by more than this factor is inflated in a time slice of its own. One read can hold
+     * hundreds of messages that each expand a thousandfold, which would block the event loop for seconds.
+     */
+    private static final int MAX_INLINE_EXPANSION = 16;
 
     private final GrpcCall call;
     private final ServerConnection connection;
     private final Http2Stream stream;
     private final MessageAssembler assembler;
     private final boolean gzip;
+
+    /** Bytes that the service has not seen yet. */
+    private final RequestBudget.Reservation buffered;
+
+    /** The last message that the service got, which it may keep until it finishes the call. */
+    private final RequestBudget.Reservation delivered;
 
     private boolean reading = true;
     private boolean waitsForRoom;
@@ -37,8 +49,8 @@ final class CallInput implements MessageAssembler.Sink {
     /** Came in and not given back to the client's window. */
     private int withheldBytes;
 
-    /** Counted on the connection as waiting. */
-    private int heldBytes;
+    /** A compressed message that waits for its time slice; later messages wait behind it. */
+    private @Nullable ByteBuf deferred;
 
     CallInput(GrpcCall call, ServerConnection connection, Http2Stream stream, boolean gzip) {
         this.call = call;
@@ -46,6 +58,9 @@ final class CallInput implements MessageAssembler.Sink {
         this.stream = stream;
         this.gzip = gzip;
         assembler = new MessageAssembler(connection.ctx().alloc(), this);
+        Runnable evict = this::evict;
+        buffered = connection.account().reserve(evict);
+        delivered = connection.account().reserve(evict);
     }
 
     /** Hands nothing on until {@link #proceed}. */
@@ -75,7 +90,7 @@ final class CallInput implements MessageAssembler.Sink {
     }
 
     private boolean isFlowing() {
-        return reading && !waitsForRoom;
+        return reading && !waitsForRoom && deferred == null;
     }
 
     /** See {@link StreamOwner#onData}. */
@@ -99,8 +114,27 @@ final class CallInput implements MessageAssembler.Sink {
     /** The call has ended: drops what was kept. */
     void close() {
         assembler.close();
-        connection.hold(-heldBytes);
-        heldBytes = 0;
+        dropDeferred();
+        buffered.release();
+        delivered.releaseWhenProcessed();
+    }
+
+    private void dropDeferred() {
+        ByteBuf body = deferred;
+        if (body != null) {
+            deferred = null;
+            body.release();
+            connection.cancelInflation(this);
+        }
+    }
+
+    /** The service is done with the call, which may have been cancelled before. */
+    void onServiceFinished() {
+        delivered.release();
+    }
+
+    private void evict() {
+        call.fail(RequestBudget.TOO_MANY_BYTES);
     }
 
     /** Counts what is kept, and tells the end of the input when everything before it has been told. */
@@ -109,11 +143,9 @@ final class CallInput implements MessageAssembler.Sink {
             return;
         }
         int kept = assembler.pendingBytes();
-        boolean fits = connection.hold(kept - heldBytes);
-        heldBytes = kept;
-        if (!fits) {
-            call.fail(HOLDS_TOO_MUCH);
-        } else if (ended && !endTold && !assembler.isDelivering()) {
+        if (!buffered.tryResize((long) assembler.capacity() + (deferred == null ? 0 : deferred.capacity()))) {
+            call.fail(RequestBudget.TOO_MANY_BYTES);
+        } else if (ended && !endTold && !assembler.isDelivering() && deferred == null) {
             if (kept == 0) {
                 endTold = true;
                 call.tell(RawCall.Listener::onHalfClose);
@@ -152,27 +184,52 @@ final class CallInput implements MessageAssembler.Sink {
     @Override
     public void onBody(int flag, ByteBuf body) {
         if (flag == 0) {
-            call.deliver(body);
-            return;
+            deliver(body);
+        } else {
+            inflate(body, (long) MAX_INLINE_EXPANSION * body.readableBytes());
         }
+    }
+
+    /** Delivers the deferred message, and then those behind it. */
+    void inflateDeferred() {
+        inflate(Objects.requireNonNull(deferred), Long.MAX_VALUE);
+        dropDeferred(); // only now, so that the service cannot get the next message while it handles this one
+        resume();
+        afterInput();
+    }
+
+    /** Inflates and delivers a message, or defers it if it has more than {@code inlineBytes}. */
+    private void inflate(ByteBuf body, long inlineBytes) {
         int max = connection.config().limits().maxMessageBytes();
         ByteBuf message;
         try {
-            message = Gzip.inflate(body, connection.ctx().alloc(), max);
+            message = Gzip.inflate(body, connection.ctx().alloc(), (int) Math.min(max, inlineBytes));
         } catch (IOException e) {
             call.fail(Status.INTERNAL.withDescription(
                     "grpc: failed to decompress the received message: " + e.getMessage()));
             return;
         }
-        if (message == null) {
+        if (message != null) {
+            try {
+                deliver(message);
+            } finally {
+                message.release();
+            }
+        } else if (inlineBytes < max) {
+            deferred = body.copy();
+            connection.deferInflation(this);
+        } else {
             call.fail(Status.RESOURCE_EXHAUSTED.withDescription(
                     "grpc: received message after decompression larger than max " + max));
-            return;
         }
-        try {
+    }
+
+    private void deliver(ByteBuf message) {
+        buffered.release(); // what is left in the buffer is charged again after the delivery
+        if (delivered.tryRetain(message.readableBytes())) {
             call.deliver(message);
-        } finally {
-            message.release();
+        } else {
+            call.fail(RequestBudget.TOO_MANY_BYTES);
         }
     }
 }

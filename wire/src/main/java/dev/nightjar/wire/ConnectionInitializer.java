@@ -10,6 +10,9 @@ import io.netty.channel.ChannelInitializer;
 /** Sets new connections up; called on their loops. */
 final class ConnectionInitializer extends ChannelInitializer<Channel> {
 
+    /** Estimated memory of a channel with its pipeline, before it speaks a protocol. */
+    private static final int CHANNEL_BYTES = 4 << 10;
+
     private final PortConfig config;
     private final Encryption encryption;
     private final Connections connections;
@@ -23,7 +26,7 @@ final class ConnectionInitializer extends ChannelInitializer<Channel> {
     @Override
     @SuppressWarnings("FutureReturnValueIgnored") // a close cannot fail
     protected void initChannel(Channel channel) {
-        if (!connections.admit(channel)) {
+        if (!connections.admit(channel) || !config.account(channel).chargeConnection(CHANNEL_BYTES)) {
             channel.close();
             return;
         }

@@ -182,6 +182,7 @@ final class GrpcCall extends StreamCall implements RawCall, StreamOwner {
     @Override
     public void finish(Status status, Metadata trailers) {
         assert connection.loop().inEventLoop() : "a call is used on its loop only";
+        input.onServiceFinished();
         if (state == State.OPEN) {
             end(State.FINISHED, status);
             output.finish(status, trailers);
@@ -249,7 +250,8 @@ final class GrpcCall extends StreamCall implements RawCall, StreamOwner {
     /** Ends an open call with an error that the handler has not chosen. */
     void fail(Status status) {
         if (state == State.OPEN) {
-            finish(status, new Metadata());
+            end(State.FINISHED, status);
+            output.finish(status, new Metadata());
             tell(ended -> ended.onCancel(status));
         }
     }

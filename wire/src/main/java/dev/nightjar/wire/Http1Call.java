@@ -36,12 +36,6 @@ final class Http1Call extends SoleCall {
         }
     }
 
-    void onMalformed(String why) {
-        if (!isOver()) {
-            listener().onMalformed(why);
-        }
-    }
-
     @Override
     public void begin(int status, String contentType, Map<String, String> headers) {
         if (!isOver()) {

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.wire;
 
+import io.netty.channel.Channel;
+import io.grpc.Status;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
@@ -24,7 +26,6 @@ import io.netty.handler.codec.http.LastHttpContent;
 import io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.netty.handler.codec.http.TooLongHttpLineException;
 import io.netty.handler.codec.http.websocketx.WebSocketFrame;
-import io.netty.handler.flow.FlowControlHandler;
 import io.netty.util.concurrent.Future;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.TimeUnit;
@@ -43,6 +44,7 @@ import org.slf4j.LoggerFactory;
 final class Http1Connection extends SimpleChannelInboundHandler<Object> {
 
     static final String PLAIN_TEXT = "text/plain; charset=utf-8";
+    static final String JSON = "application/json";
 
     private static final Logger LOG = LoggerFactory.getLogger(Http1Connection.class);
 
@@ -60,6 +62,8 @@ final class Http1Connection extends SimpleChannelInboundHandler<Object> {
     }
 
     private final PortConfig config;
+    private final RequestBudget.Account account;
+    private final Http1InputMeter meter;
     private @Nullable Future<?> timeout;
     private @Nullable Http1Exchange current;
 
@@ -73,21 +77,38 @@ final class Http1Connection extends SimpleChannelInboundHandler<Object> {
 
     private boolean draining;
 
-    private Http1Connection(PortConfig config) {
+    /** Stays charged, because the decoder keeps the buffer that it has grown for the longest header. */
+    private long largestCallBytes;
+
+    private long currentCallBytes;
+
+    private Http1Connection(PortConfig config, Channel channel) {
         this.config = config;
+        account = config.account(channel);
+        meter = new Http1InputMeter(account, () -> evict(channel.pipeline().context(this), RequestBudget.TOO_MANY_BYTES));
     }
 
     static void addTo(ChannelPipeline pipeline, PortConfig config) {
         var limits = new HttpDecoderConfig()
                 .setMaxInitialLineLength(MAX_LINE_BYTES)
                 .setMaxHeaderSize(config.limits().maxHeaderListBytes());
+        var connection = new Http1Connection(config, pipeline.channel());
+        pipeline.addLast(connection.meter);
         pipeline.addLast(new HttpServerCodec(limits, MAX_PIPELINED));
-        pipeline.addLast(new FlowControlHandler());
-        pipeline.addLast(new Http1Connection(config));
+        pipeline.addLast(connection.meter.messageQueue());
+        pipeline.addLast(connection);
     }
 
     PortConfig config() {
         return config;
+    }
+
+    RequestBudget.Account account() {
+        return account;
+    }
+
+    void onUpgrade() {
+        meter.onUpgrade();
     }
 
     boolean isDraining() {
@@ -168,13 +189,52 @@ final class Http1Connection extends SimpleChannelInboundHandler<Object> {
     @Override
     protected void channelRead0(ChannelHandlerContext ctx, Object message) {
         reading = Reading.NOTHING;
+        meter.onDequeued(message);
         switch (message) {
-            case HttpRequest request when current == null -> begin(ctx, request);
-            case HttpRequest request -> next = request;
+            case HttpRequest request -> onRequest(ctx, request);
             case HttpContent part -> onBody(ctx, part);
             case WebSocketFrame frame when current != null -> current.onFrame(frame);
             default -> ctx.close(); // bytes that came before a WebSocket was agreed on
         }
+    }
+
+    private void onRequest(ChannelHandlerContext ctx, HttpRequest request) {
+        long callBytes = callBytes(request);
+        if (!account.tryOpenCall(callBytes + Math.max(0, callBytes - largestCallBytes))) {
+            evict(ctx, RequestBudget.TOO_MANY_CALLS);
+            return;
+        }
+        largestCallBytes = Math.max(largestCallBytes, callBytes);
+        if (current == null) {
+            begin(ctx, request);
+        } else {
+            next = request;
+        }
+    }
+
+    private static long callBytes(HttpRequest request) {
+        return RequestBudget.CALL_BYTES + Http1InputMeter.headBytes(request);
+    }
+
+    /** Closes the connection for want of memory, without waiting for the client to read why. */
+    private void evict(ChannelHandlerContext ctx, Status status) {
+        if (current == null) {
+            reject(ctx, status);
+        } else {
+            current.onInputFailed(status);
+        }
+        ctx.close();
+    }
+
+    /** Responds that the budget is exhausted, and closes. */
+    static void reject(ChannelHandlerContext ctx, Status status) {
+        respondAndClose(ctx, HttpResponseStatus.TOO_MANY_REQUESTS, JSON, json(status));
+    }
+
+    /** Returns one of the budget's errors in the format of the JSON gateway. */
+    static byte[] json(Status status) {
+        return ("{\"code\":" + status.getCode().value() + ",\"message\":\"" + status.getDescription() + "\"}")
+                .getBytes(StandardCharsets.US_ASCII);
     }
 
     private void begin(ChannelHandlerContext ctx, HttpRequest request) {
@@ -205,7 +265,7 @@ final class Http1Connection extends SimpleChannelInboundHandler<Object> {
             ctx.close();
         } else if (part.decoderResult().isFailure()) {
             boolean tooLong = part.decoderResult().cause() instanceof TooLongFrameException;
-            current.onMalformed(tooLong ? "header line too long" : "invalid byte in chunk length");
+            current.onInputFailed(Status.INVALID_ARGUMENT.withDescription(tooLong ? "header line too long" : "invalid byte in chunk length"));
         } else {
             current.onBody(part.content(), last);
         }
@@ -224,6 +284,7 @@ final class Http1Connection extends SimpleChannelInboundHandler<Object> {
         }
         var exchange = new Http1Exchange(this, ctx, request, target);
         current = exchange;
+        currentCallBytes = callBytes(request);
         try {
             config.http().handle(exchange);
         } catch (RuntimeException e) {
@@ -242,6 +303,7 @@ final class Http1Connection extends SimpleChannelInboundHandler<Object> {
             return;
         }
         current = null;
+        account.closeCall(currentCallBytes);
         HttpRequest waiting = next;
         if (draining || !done.staysOpen()) {
             ctx.close();
@@ -274,10 +336,14 @@ final class Http1Connection extends SimpleChannelInboundHandler<Object> {
 
     /** Answers what cannot be understood, and closes: nobody knows where the next request would begin. */
     private static void refuse(ChannelHandlerContext ctx, HttpResponseStatus status) {
-        byte[] text = text(status);
+        respondAndClose(ctx, status, PLAIN_TEXT, text(status));
+    }
+
+    private static void respondAndClose(
+            ChannelHandlerContext ctx, HttpResponseStatus status, String contentType, byte[] text) {
         var response = new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, status, Unpooled.wrappedBuffer(text));
         response.headers()
-                .set(HttpHeaderNames.CONTENT_TYPE, PLAIN_TEXT)
+                .set(HttpHeaderNames.CONTENT_TYPE, contentType)
                 .setInt(HttpHeaderNames.CONTENT_LENGTH, text.length);
         HttpUtil.setKeepAlive(response, false);
         ctx.writeAndFlush(response).addListener(ChannelFutureListener.CLOSE);
@@ -289,7 +355,11 @@ final class Http1Connection extends SimpleChannelInboundHandler<Object> {
 
     @Override
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) throws Exception {
-        if (event != Drain.INSTANCE) {
+        if (event instanceof Status status) {
+            if (current != null) {
+                current.onInputFailed(status);
+            }
+        } else if (event != Drain.INSTANCE) {
             super.userEventTriggered(ctx, event);
         } else if (current != null) {
             draining = true;

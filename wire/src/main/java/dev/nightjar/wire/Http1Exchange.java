@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire;
 
+import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFuture;
@@ -87,18 +88,18 @@ final class Http1Exchange implements HttpExchange {
     }
 
     /** The body cannot be read on, nor what is behind it. */
-    void onMalformed(String why) {
+    void onInputFailed(Status status) {
         whole = true;
         staysOpen = false;
-        if (call instanceof Http1Call open) {
-            open.onMalformed(why);
+        if (call != null) {
+            call.onInputFailed(status);
         }
         connection.proceed(ctx);
     }
 
     private void drop(int bytes) {
         droppedBytes += bytes;
-        if (droppedBytes > connection.config().limits().maxMessageBytes()) {
+        if (droppedBytes > (long) WebSocketCall.TEXT_FACTOR * connection.config().limits().maxMessageBytes()) {
             ctx.close();
         } else if (!whole) {
             connection.readLater(ctx);
@@ -208,10 +209,15 @@ final class Http1Exchange implements HttpExchange {
     }
 
     private void write(int status, String contentType, byte[] content, Map<String, String> extra) {
+        RequestBudget.Reservation unsent = connection.account().reserve(ctx::close);
+        if (!unsent.tryRetainResponse(content.length)) {
+            Http1Connection.reject(ctx, RequestBudget.TOO_MANY_BYTES);
+            return;
+        }
         var response = new DefaultFullHttpResponse(
                 HttpVersion.HTTP_1_1, HttpResponseStatus.valueOf(status), Unpooled.wrappedBuffer(content));
         response.headers().setInt(HttpHeaderNames.CONTENT_LENGTH, content.length);
-        leaves(ctx.writeAndFlush(withHeaders(response, contentType, extra)));
+        leaves(ctx.writeAndFlush(withHeaders(response, contentType, extra)).addListener(sent -> unsent.release()));
     }
 
     /** The beginning of an answer that comes in pieces. */

@@ -24,6 +24,7 @@ final class Http2Call extends StreamCall implements HttpCall {
     private final Http2Request request;
     private final StreamOutput output;
     private final Listener listener;
+    private final RequestBudget.Reservation reservation;
 
     private @Nullable ByteBuf received;
     private boolean wanted;
@@ -43,6 +44,7 @@ final class Http2Call extends StreamCall implements HttpCall {
         this.stream = stream;
         this.request = request;
         output = new StreamOutput(connection, stream, request);
+        reservation = connection.account().reserve(this::evict);
         listener = handler.apply(this);
     }
 
@@ -58,12 +60,6 @@ final class Http2Call extends StreamCall implements HttpCall {
         if (over) {
             return bytes;
         }
-        if (!connection.hold(bytes)) {
-            connection.hold(-bytes);
-            abort();
-            listener.onClosed();
-            return bytes;
-        }
         ByteBuf kept = received;
         if (kept == null) {
             kept = connection.ctx().alloc().buffer(bytes);
@@ -71,8 +67,26 @@ final class Http2Call extends StreamCall implements HttpCall {
         }
         kept.writeBytes(data);
         ended |= endOfStream;
-        deliverLater();
+        if (reservation.tryResize(kept.capacity())) {
+            deliverLater();
+        } else {
+            evict();
+        }
         return 0;
+    }
+
+    /** Drops the request's bytes, and resets the stream unless the listener ends the response. */
+    private void evict() {
+        listener.onInputFailed(RequestBudget.TOO_MANY_BYTES);
+        if (!over) {
+            abort();
+            listener.onClosed();
+        }
+    }
+
+    @Override
+    public RequestBudget.Reservation reserve(Runnable onEvicted) {
+        return connection.account().reserve(onEvicted);
     }
 
     void onHalfClose() {
@@ -108,7 +122,7 @@ final class Http2Call extends StreamCall implements HttpCall {
         }
         received = null;
         int bytes = piece.readableBytes();
-        connection.hold(-bytes);
+        reservation.release();
         connection.giveBack(stream, bytes);
         try {
             listener.onBody(piece);
@@ -122,7 +136,7 @@ final class Http2Call extends StreamCall implements HttpCall {
         if (kept != null) {
             received = null;
             int bytes = kept.readableBytes();
-            connection.hold(-bytes);
+            reservation.release();
             connection.giveBack(stream, bytes);
             kept.release();
         }

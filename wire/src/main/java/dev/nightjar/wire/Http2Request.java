@@ -4,6 +4,8 @@
  */
 package dev.nightjar.wire;
 
+import io.netty.handler.codec.http2.Http2Error;
+import io.grpc.Metadata;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.handler.codec.http.HttpHeaderNames;
@@ -33,6 +35,7 @@ final class Http2Request implements HttpExchange, StreamOwner {
     private final ServerConnection connection;
     private final Http2Stream stream;
     private final Http2Headers headers;
+    private final RequestBudget.Reservation unsent;
     private final Map<String, String> answerHeaders = new LinkedHashMap<>();
     private final AtomicBoolean responded = new AtomicBoolean();
 
@@ -44,6 +47,13 @@ final class Http2Request implements HttpExchange, StreamOwner {
         this.connection = connection;
         this.stream = stream;
         this.headers = headers;
+        unsent = connection.account().reserve(this::evict);
+    }
+
+    private void evict() {
+        var ctx = connection.ctx();
+        connection.resetStream(ctx, stream.id(), Http2Error.ENHANCE_YOUR_CALM.code(), ctx.newPromise());
+        connection.output().requestFlush();
     }
 
     void start(boolean endOfStream) {
@@ -86,6 +96,7 @@ final class Http2Request implements HttpExchange, StreamOwner {
     @Override
     public void onStreamClosed() {
         closed = true;
+        unsent.release();
         if (call != null) {
             call.onStreamClosed();
         }
@@ -202,6 +213,11 @@ final class Http2Request implements HttpExchange, StreamOwner {
 
     private void write(int status, String contentType, byte[] content, Map<String, String> extra) {
         if (closed) {
+            return;
+        }
+        if (!unsent.tryRetainResponse(content.length)) {
+            var error = GrpcHeaders.endOnly(429, RequestBudget.TOO_MANY_BYTES, new Metadata());
+            connection.output().writeEnd(stream, error);
             return;
         }
         Http2Headers answer = answer(status, contentType, extra).setInt(HttpHeaderNames.CONTENT_LENGTH, content.length);

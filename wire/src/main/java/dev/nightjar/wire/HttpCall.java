@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire;
 
+import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.util.Map;
 
@@ -18,6 +19,13 @@ public interface HttpCall extends CallConnection {
 
     /** Asks for more of the request: another piece, its end, or both. The client is slowed down until then. */
     void read();
+
+    /**
+     * Returns an empty reservation for the parts of the request that the listener keeps. The caller releases it.
+     *
+     * @param onEvicted runs on the event loop when the {@link RequestBudget} takes the memory back
+     */
+    RequestBudget.Reservation reserve(Runnable onEvicted);
 
     /**
      * Begins the answer. {@code headers} come besides content-type; without a content-length among them the answer may
@@ -49,11 +57,12 @@ public interface HttpCall extends CallConnection {
         void onEnd();
 
         /**
-         * What else comes of the request cannot be read. The connection closes after the answer.
+         * The rest of the request cannot be read: it is malformed, or the {@link RequestBudget} is exhausted. An
+         * HTTP/1.1 connection closes after the response.
          *
-         * @param why for the client
+         * @param status for the client
          */
-        void onMalformed(String why);
+        void onInputFailed(Status status);
 
         /** The client has gone before the answer's end. Called once, last. */
         void onClosed();

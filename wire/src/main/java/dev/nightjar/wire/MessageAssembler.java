@@ -51,6 +51,12 @@ final class MessageAssembler {
         return kept == null ? 0 : kept.readableBytes();
     }
 
+    /** Returns the memory of the buffer that holds the pending bytes. */
+    int capacity() {
+        ByteBuf kept = pending;
+        return kept == null ? 0 : kept.capacity();
+    }
+
     /** Whether a message is being handed on right now. */
     boolean isDelivering() {
         return delivering;

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.wire;
 
+import io.netty.util.AttributeKey;
+import io.netty.channel.Channel;
 import org.jspecify.annotations.Nullable;
 
 /** What every connection of a port shares; immutable. */
@@ -15,4 +17,21 @@ record PortConfig(
         @Nullable WireTls tls,
         PortTuning tuning,
         UnreadBytes unread,
-        HeldBytes held) {}
+        RequestBudget budget) {
+    private static final AttributeKey<RequestBudget.Account> ACCOUNT = AttributeKey.valueOf(PortConfig.class, "account");
+
+    /**
+     * Returns a connection's account in the budget; call on its event loop. Before an evicted connection is closed, its
+     * pipeline gets {@link RequestBudget#TOO_MANY_CALLS} as a user event.
+     */
+    RequestBudget.Account account(Channel channel) {
+        return Peers.shared(channel, ACCOUNT, () -> {
+            RequestBudget.Account account = budget.open(channel.eventLoop(), Peers.remoteAddress(channel), () -> {
+                channel.pipeline().fireUserEventTriggered(RequestBudget.TOO_MANY_CALLS);
+                var _ = channel.close();
+            });
+            var _ = channel.closeFuture().addListener(closed -> account.close());
+            return account;
+        });
+    }
+}

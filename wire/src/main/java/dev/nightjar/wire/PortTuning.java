@@ -12,13 +12,11 @@ import java.time.Duration;
  * @param newcomers how long a client may take to show what it speaks, and how many may do so at a time
  * @param headerTimeout how long a client may take for the rest of HTTP/2's preface, for an HTTP/1.1 request, and
  *     between two of them
- * @param heldBytes request bytes that may wait for the rest of their message or for a paused reader, see
- *     {@link HeldBytes}
  * @param answers how much memory answers may take
  * @param rstFrames resets that a client may send within {@link #RST_WINDOW_SECONDS}
  */
 record PortTuning(
-        Newcomers.Limits newcomers, Duration headerTimeout, long heldBytes, AnswerLimits answers, int rstFrames) {
+        Newcomers.Limits newcomers, Duration headerTimeout, AnswerLimits answers, int rstFrames) {
 
     /** Window of the reset guard. */
     static final int RST_WINDOW_SECONDS = 30;
@@ -26,14 +24,11 @@ record PortTuning(
     /** Slow enough for any honest client, and as long as etcd waits for a header. */
     private static final Duration HEADER_TIMEOUT = Duration.ofMinutes(5);
 
-    /** Well over a hundred half-arrived requests of the default largest size for one connection. */
-    private static final long HELD_BYTES = 512L << 20;
-
     /** Clients that cancel many short watches send many resets; a flood sends thousands a second. */
     private static final int RST_FRAMES = 50_000;
 
     static PortTuning defaults() {
         return new PortTuning(
-                Newcomers.Limits.defaults(), HEADER_TIMEOUT, HELD_BYTES, AnswerLimits.defaults(), RST_FRAMES);
+                Newcomers.Limits.defaults(), HEADER_TIMEOUT, AnswerLimits.defaults(), RST_FRAMES);
     }
 }

@@ -4,6 +4,13 @@
  */
 package dev.nightjar.wire;
 
+import io.netty.handler.codec.http2.Http2Headers;
+import java.util.Objects;
+import java.util.Map;
+import java.util.List;
+import java.util.LinkedHashSet;
+import io.netty.channel.Channel;
+import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFutureListener;
@@ -44,8 +51,22 @@ final class ServerConnection extends Http2ConnectionHandler {
 
     private static final Logger LOG = LoggerFactory.getLogger(ServerConnection.class);
 
+    /** Estimated memory of the codec, with both HPACK tables full. */
+    private static final int CODEC_BYTES = 12 << 10;
+
+    /** Rejected streams whose response waits for the socket; a client that lets more pile up is not reading. */
+    private static final int MAX_REJECTED_STREAMS = 64;
+
+    private static final TimeSlicedQueue INFLATIONS = new TimeSlicedQueue();
+
     private final PortConfig config;
     private final Http2Connection.PropertyKey ownerKey;
+    private final Http2Connection.PropertyKey chargeKey;
+    private final HeaderBlockMeter headerBlock = new HeaderBlockMeter();
+
+    /** Calls with a message to inflate; only the first is in {@link #INFLATIONS}, so connections alternate there. */
+    private final LinkedHashSet<CallInput> inflations = new LinkedHashSet<>();
+
     private final ConnectionOutput output;
     private final Keepalive keepalive;
     private final ConnectionDrain drain;
@@ -53,7 +74,13 @@ final class ServerConnection extends Http2ConnectionHandler {
     private final AnswerRoom room;
 
     private @Nullable ChannelHandlerContext context;
-    private long heldBytes;
+    private RequestBudget.@Nullable Account account;
+
+    /** Charged for the connection itself and for what its decoder buffers. */
+    private long connectionBytes;
+
+    private int admittedStreams;
+    private boolean inflationQueued;
 
     ServerConnection(
             Http2ConnectionDecoder decoder,
@@ -66,6 +93,7 @@ final class ServerConnection extends Http2ConnectionHandler {
         var pingRule = new PingRule(config.limits().keepaliveMinTime().toNanos());
         output = new ConnectionOutput(this, turns, pingRule);
         ownerKey = connection().newKey();
+        chargeKey = connection().newKey();
         keepalive = new Keepalive(this, config.limits(), config.tuning());
         drain = new ConnectionDrain(this);
         room = new AnswerRoom(this, config.tuning().answers(), config.unread());
@@ -98,6 +126,10 @@ final class ServerConnection extends Http2ConnectionHandler {
         return config;
     }
 
+    RequestBudget.Account account() {
+        return Objects.requireNonNull(account, "the connection is not in a pipeline");
+    }
+
     ConnectionOutput output() {
         return output;
     }
@@ -123,6 +155,7 @@ final class ServerConnection extends Http2ConnectionHandler {
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) throws Exception {
         context = ctx;
+        account = config.account(ctx.channel());
         super.handlerAdded(ctx);
         Http2Stream whole = connection().connectionStream();
         int window = decoder().flowController().windowSize(whole);
@@ -141,6 +174,8 @@ final class ServerConnection extends Http2ConnectionHandler {
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) throws Exception {
         if (event == Drain.INSTANCE) {
             drain.start();
+        } else if (event instanceof Status status) {
+            evict(status);
         } else {
             super.userEventTriggered(ctx, event);
         }
@@ -192,6 +227,12 @@ final class ServerConnection extends Http2ConnectionHandler {
         ctx().flush();
     }
 
+    /** Closes the connection for want of memory, without waiting for the client to read why. */
+    private void evict(Status status) {
+        goAwayAndClose(Http2Error.ENHANCE_YOUR_CALM, String.valueOf(status.getDescription()));
+        ctx().close();
+    }
+
     // ---- reading ----
 
     @Override
@@ -199,6 +240,29 @@ final class ServerConnection extends Http2ConnectionHandler {
         output.readBegins();
         keepalive.onRead();
         super.channelRead(ctx, msg);
+        chargeBuffers(ctx.channel());
+    }
+
+    @Override
+    protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out) throws Exception {
+        int from = in.readerIndex();
+        super.decode(ctx, in, out);
+        headerBlock.consumed(in, from, in.readerIndex());
+    }
+
+    private void chargeBuffers(Channel channel) {
+        long bytes = CODEC_BYTES + internalBuffer().capacity() + headerBlock.bufferedBytes();
+        if (!account().isAuthenticated()) {
+            bytes += channel.bytesBeforeWritable(); // acknowledgements of settings and pings that are not read
+        }
+        if (bytes == connectionBytes || !channel.isActive()) {
+            return;
+        }
+        if (account().chargeConnection(bytes - connectionBytes)) {
+            connectionBytes = bytes;
+        } else {
+            evict(RequestBudget.TOO_MANY_BYTES);
+        }
     }
 
     @Override
@@ -216,11 +280,53 @@ final class ServerConnection extends Http2ConnectionHandler {
         stream.setProperty(ownerKey, owner);
     }
 
-    /** Counts request bytes that wait; false if that is too much. */
-    boolean hold(int deltaBytes) {
-        heldBytes += deltaBytes;
-        config.held().add(deltaBytes);
-        return deltaBytes <= 0 || config.held().allows(heldBytes);
+    /** Charges a new stream to the budget until it is closed; false if it has to be rejected. */
+    boolean admit(Http2Stream stream, Http2Headers headers) {
+        int bytes = RequestBudget.CALL_BYTES;
+        for (Map.Entry<CharSequence, CharSequence> header : headers) {
+            bytes += RequestBudget.HEADER_BYTES + header.getKey().length() + header.getValue().length();
+        }
+        if (!account().tryOpenCall(bytes)) {
+            return false;
+        }
+        stream.setProperty(chargeKey, bytes);
+        admittedStreams++;
+        return true;
+    }
+
+    /** A stream that was not admitted has got its response. It holds memory until that has left. */
+    void onRejected() {
+        if (connection().numActiveStreams() - admittedStreams > MAX_REJECTED_STREAMS) {
+            flush(ctx());
+        }
+        if (connection().numActiveStreams() - admittedStreams > MAX_REJECTED_STREAMS) {
+            evict(RequestBudget.TOO_MANY_CALLS);
+        }
+    }
+
+    /** Calls {@link CallInput#inflateDeferred} in a later time slice. */
+    void deferInflation(CallInput input) {
+        inflations.add(input);
+        queueInflation();
+    }
+
+    void cancelInflation(CallInput input) {
+        inflations.remove(input);
+    }
+
+    private void queueInflation() {
+        if (inflationQueued || inflations.isEmpty()) {
+            return;
+        }
+        inflationQueued = true;
+        INFLATIONS.submit(loop(), () -> {
+            inflationQueued = false;
+            CallInput next = inflations.isEmpty() ? null : inflations.removeFirst();
+            queueInflation();
+            if (next != null) {
+                next.inflateDeferred();
+            }
+        });
     }
 
     /** Gives bytes that were held back to the client's window again. */
@@ -272,6 +378,11 @@ final class ServerConnection extends Http2ConnectionHandler {
     private final class StreamEnds extends Http2ConnectionAdapter {
         @Override
         public void onStreamClosed(Http2Stream stream) {
+            Integer charged = stream.removeProperty(chargeKey);
+            if (charged != null) {
+                admittedStreams--;
+                account().closeCall(charged);
+            }
             StreamOwner owner = owner(stream);
             if (owner != null) {
                 owner.onStreamClosed();

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire;
 
+import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
@@ -66,6 +67,18 @@ abstract class SoleCall implements HttpCall {
     @Override
     public final void read() {
         connection.readLater(ctx);
+    }
+
+    @Override
+    public final RequestBudget.Reservation reserve(Runnable onEvicted) {
+        return connection.account().reserve(onEvicted);
+    }
+
+    /** Tells the listener that nothing more can be read. */
+    final void onInputFailed(Status status) {
+        if (!over) {
+            listener.onInputFailed(status);
+        }
     }
 
     /** Writes a message that has so many bytes of an answer. */
@@ -145,6 +158,16 @@ abstract class SoleCall implements HttpCall {
     @Override
     public final @Nullable SSLSession tlsSession() {
         return Peers.tlsSession(ctx.channel());
+    }
+
+    @Override
+    public final boolean isAuthenticated() {
+        return connection.account().isAuthenticated();
+    }
+
+    @Override
+    public final void markAuthenticated() {
+        connection.account().markAuthenticated();
     }
 
     @Override

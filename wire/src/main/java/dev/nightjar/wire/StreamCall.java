@@ -37,6 +37,16 @@ abstract class StreamCall implements CallConnection {
     }
 
     @Override
+    public final boolean isAuthenticated() {
+        return connection.account().isAuthenticated();
+    }
+
+    @Override
+    public final void markAuthenticated() {
+        connection.account().markAuthenticated();
+    }
+
+    @Override
     public final <T> T ofConnection(AttributeKey<T> key, Supplier<T> first) {
         return Peers.shared(connection.ctx().channel(), key, first);
     }

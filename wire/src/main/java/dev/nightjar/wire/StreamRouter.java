@@ -24,14 +24,20 @@ final class StreamRouter {
     }
 
     void begin(Http2Stream stream, Http2Headers headers, boolean endOfStream) {
+        @Nullable CharSequence type = headers.get(GrpcHeaders.CONTENT_TYPE);
+        boolean grpc = type != null && GrpcHeaders.isGrpc(type);
+        if (!connection.admit(stream, headers)) {
+            refuse(stream, grpc ? HttpResponseStatus.OK : HttpResponseStatus.TOO_MANY_REQUESTS, RequestBudget.TOO_MANY_CALLS);
+            connection.onRejected();
+            return;
+        }
         @Nullable CharSequence path = headers.path();
         if (path == null) {
             refuse(stream, HttpResponseStatus.METHOD_NOT_ALLOWED, Status.UNIMPLEMENTED);
             return;
         }
-        @Nullable CharSequence type = headers.get(GrpcHeaders.CONTENT_TYPE);
         MethodTable.Method method = config.methods().find(path);
-        if (type != null && GrpcHeaders.isGrpc(type)) {
+        if (grpc) {
             beginCall(stream, headers, method, endOfStream);
         } else if (method != null) {
             Status status = Status.INVALID_ARGUMENT.withDescription(

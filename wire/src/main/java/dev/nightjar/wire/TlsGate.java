@@ -32,6 +32,9 @@ final class TlsGate extends ApplicationProtocolNegotiationHandler {
     /** Real ones have a kilobyte or two. */
     private static final int MAX_CLIENT_HELLO_BYTES = 16 << 10;
 
+    /** Estimated memory of a TLS engine with its buffers. */
+    private static final int TLS_BYTES = 48 << 10;
+
     private final PortConfig config;
     private final WireTls tls;
     private final Newcomers newcomers;
@@ -47,6 +50,10 @@ final class TlsGate extends ApplicationProtocolNegotiationHandler {
 
     /** Begins a handshake. The connection stays a newcomer until it is done. */
     static void addTo(Channel channel, PortConfig config, WireTls tls, Newcomers newcomers) {
+        if (!config.account(channel).chargeConnection(TLS_BYTES)) {
+            channel.close();
+            return;
+        }
         TlsGate gate = new TlsGate(config, tls, newcomers);
         channel.pipeline().addLast(gate.new ClientHello()).addLast(gate);
     }

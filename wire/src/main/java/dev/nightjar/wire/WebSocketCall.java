@@ -33,7 +33,7 @@ import java.util.function.Function;
 final class WebSocketCall extends SoleCall {
 
     /** A frame may be that much longer than a message: in text, bytes grow by a third. */
-    private static final int TEXT_FACTOR = 2;
+    static final int TEXT_FACTOR = 2;
 
     /** A message has begun that ends with the next line break. */
     private boolean inMessage;
@@ -73,6 +73,7 @@ final class WebSocketCall extends SoleCall {
                 Unpooled.EMPTY_BUFFER,
                 request.headers(),
                 EmptyHttpHeaders.INSTANCE);
+        connection.onUpgrade();
         new WebSocketServerHandshaker13(request.uri(), WebSocketServerHandshaker.SUB_PROTOCOL_WILDCARD, frames)
                 .handshake(ctx.channel(), whole, answerHeaders, ctx.newPromise());
         return new WebSocketCall(connection, ctx, handler);

@@ -196,6 +196,7 @@ public final class WireServer {
         private WireObserver observer = new WireObserver() {};
         private PortTuning tuning = PortTuning.defaults();
         private @Nullable WireTls tls;
+        private @Nullable RequestBudget budget;
         private boolean reusePort;
 
         private Builder(EventLoops loops) {
@@ -272,6 +273,12 @@ public final class WireServer {
             return this;
         }
 
+        /** Shares a memory budget with other servers; without it the server has one of its own. */
+        public Builder budget(RequestBudget shared) {
+            budget = shared;
+            return this;
+        }
+
         /** Counts what passes. */
         public Builder observer(WireObserver chosen) {
             observer = chosen;
@@ -315,7 +322,7 @@ public final class WireServer {
                     tls,
                     tuning,
                     UnreadBytes.of(limits.unreadBytes(), directMemory),
-                    HeldBytes.of(tuning.heldBytes(), requestBytes, directMemory));
+                    budget == null ? RequestBudget.ofHeap(requestBytes) : budget);
             var server = new WireServer(loops, config, reusePort);
             try {
                 for (Map.Entry<SocketAddress, Encryption> place : listen.entrySet()) {

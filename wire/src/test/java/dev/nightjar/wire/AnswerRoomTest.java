@@ -34,7 +34,7 @@ class AnswerRoomTest {
     private static PortTuning tuning(AnswerLimits answers) {
         var defaults = PortTuning.defaults();
         return new PortTuning(
-                defaults.newcomers(), defaults.headerTimeout(), defaults.heldBytes(), answers, defaults.rstFrames());
+                defaults.newcomers(), defaults.headerTimeout(), answers, defaults.rstFrames());
     }
 
     private TestPort open(int waitingCalls) {

@@ -7,6 +7,7 @@ package dev.nightjar.wire;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -69,7 +70,7 @@ class HttpCallTest {
         }
 
         @Override
-        public void onMalformed(String why) {
+        public void onInputFailed(Status status) {
             events.add("malformed");
         }
 

@@ -6,6 +6,7 @@ package dev.nightjar.wire;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -95,7 +96,7 @@ class HttpTest {
         }
 
         @Override
-        public void onMalformed(String why) {}
+        public void onInputFailed(Status status) {}
 
         @Override
         public void onClosed() {}
@@ -394,7 +395,6 @@ class HttpTest {
         var hasty = new PortTuning(
                 defaults.newcomers(),
                 Duration.ofSeconds(2),
-                defaults.heldBytes(),
                 defaults.answers(),
                 defaults.rstFrames());
         try (var other = TestPort.open(builder -> builder.http(this::handle).tuning(hasty))) {

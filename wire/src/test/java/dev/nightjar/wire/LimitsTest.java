@@ -113,7 +113,7 @@ class LimitsTest {
         var defaults = PortTuning.defaults();
         assertThat(defaults.rstFrames()).isEqualTo(50_000);
         try (var port = withTuning(new PortTuning(
-                defaults.newcomers(), defaults.headerTimeout(), defaults.heldBytes(), defaults.answers(), 50))) {
+                defaults.newcomers(), defaults.headerTimeout(), defaults.answers(), 50))) {
             var client = port.raw().greet();
             for (int i = 0; i < 51; i++) {
                 int stream = 2 * i + 1;
@@ -172,33 +172,11 @@ class LimitsTest {
     }
 
     @Test
-    void requests_that_never_become_whole_are_ended_when_clients_hold_too_many() throws Exception {
-        var defaults = PortTuning.defaults();
-        var tuning = new PortTuning(
-                defaults.newcomers(), defaults.headerTimeout(), 100_000, defaults.answers(), defaults.rstFrames());
-        var limits = Limits.with(all -> all.maxMessageBytes(99_000));
-        try (var port = TestPort.open(builder -> builder.tuning(tuning).limits(limits))) {
-            var client = port.raw().greet();
-            byte[] part = java.util.Arrays.copyOf(Bytes.framed(new byte[50_000]), 12_000);
-            for (int i = 0; i < 9; i++) {
-                client.headers(2 * i + 1, H2Client.grpc("/test.Echo/Collect"), false);
-                client.data(2 * i + 1, part, false);
-            }
-            H2Client.Answer ended = client.answer(17);
-            assertThat(ended.status()).isEqualTo("8");
-            assertThat(ended.message()).isEqualTo("too many unfinished requests");
-            client.reset(1).call(19, "/test.Echo/Unary", Bytes.of("room again"));
-            assertThat(client.answer(19).status()).isEqualTo("0");
-        }
-    }
-
-    @Test
     void a_connection_that_says_nothing_is_closed() throws Exception {
         var defaults = PortTuning.defaults();
         try (var port = withTuning(new PortTuning(
                 new Newcomers.Limits(Duration.ofMillis(100), 10),
                 defaults.headerTimeout(),
-                defaults.heldBytes(),
                 defaults.answers(),
                 defaults.rstFrames()))) {
             assertThat(port.raw().socket.getInputStream().read()).isEqualTo(-1);
@@ -206,7 +184,6 @@ class LimitsTest {
         try (var port = withTuning(new PortTuning(
                 defaults.newcomers(),
                 Duration.ofSeconds(1),
-                defaults.heldBytes(),
                 defaults.answers(),
                 defaults.rstFrames()))) {
             var half = port.raw();

@@ -41,7 +41,7 @@ class PingAnswersTest {
                         null,
                         PortTuning.defaults(),
                         new UnreadBytes(1 << 20),
-                        new HeldBytes(1 << 20, 1 << 20))));
+                        RequestBudget.ofHeap(1 << 20))));
         client.greet(INITIAL_WINDOW, 1000);
         exchange();
     }

@@ -359,7 +359,6 @@ class TlsTest {
         var hasty = new PortTuning(
                 new Newcomers.Limits(Duration.ofMillis(500), 100),
                 defaults.headerTimeout(),
-                defaults.heldBytes(),
                 defaults.answers(),
                 defaults.rstFrames());
         try (var port = TestPort.open(Encryption.OPTIONAL, this::serverContext, builder -> builder.tuning(hasty));

@@ -7,6 +7,7 @@ package dev.nightjar.wire;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -72,7 +73,7 @@ class WebSocketTest {
         public void onEnd() {}
 
         @Override
-        public void onMalformed(String why) {}
+        public void onInputFailed(Status status) {}
 
         @Override
         public void onClosed() {

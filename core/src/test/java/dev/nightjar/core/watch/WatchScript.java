@@ -56,7 +56,7 @@ final class WatchScript {
 
     WatchScript(WatchLimits limits, long historyBytes) {
         history = new OvertakenHistory(historyBytes, store.publishedRevision());
-        watchable = new WatchableStore(store, limits, counters, history, new KeyBudget(KEY_BYTES));
+        watchable = new WatchableStore(store, limits, counters, history, new KeyBudget(KEY_BYTES, 0));
         shard = watchable.openShard(new WatchEnvironment(loop, reader, timer, timer::now, new Random(1)));
         quota = new WatcherQuota(limits.stream().watchersPerConnection());
     }

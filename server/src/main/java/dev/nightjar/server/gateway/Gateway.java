@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server.gateway;
 
+import dev.nightjar.wire.RawCall;
+import java.util.function.BiConsumer;
 import dev.nightjar.wire.GrpcTimeout;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;
@@ -37,14 +39,17 @@ public final class Gateway implements HttpHandler {
     private final WireObserver observer;
     private final int maxMessageBytes;
     private final Executor conversions;
+    private final BiConsumer<RawCall, Http2Headers> onHeaders;
 
     /**
      * @param handlers by full method name; the same that serve gRPC
      * @param observer counts calls as if they came by gRPC
      * @param maxMessageBytes largest request as a message
      * @param conversions where long messages become JSON, and JSON long messages; a call has two tasks there at most
+     * @param onHeaders sees a call's metadata before the body arrives; its handler starts only with the first request
      */
-    public Gateway(Map<String, RawHandler> handlers, WireObserver observer, int maxMessageBytes, Executor conversions) {
+    public Gateway(Map<String, RawHandler> handlers, WireObserver observer, int maxMessageBytes, Executor conversions, BiConsumer<RawCall, Http2Headers> onHeaders) {
+        this.onHeaders = onHeaders;
         this.handlers = handlers;
         this.observer = observer;
         this.maxMessageBytes = maxMessageBytes;
@@ -86,7 +91,9 @@ public final class Gateway implements HttpHandler {
         }
         var target = new Target(method, handler, observer, maxMessageBytes, conversions);
         exchange.open(http -> {
-            var call = new JsonCall(http, target, metadata(exchange));
+            Http2Headers metadata = metadata(exchange);
+            var call = new JsonCall(http, target, metadata);
+            onHeaders.accept(call, metadata);
             if (timeout != null) {
                 call.endAfter(nanos);
             }

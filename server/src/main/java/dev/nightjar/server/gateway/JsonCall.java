@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server.gateway;
 
+import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.TimeSlicedQueue;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Metadata;
@@ -43,6 +45,9 @@ final class JsonCall implements RawCall, HttpCall.Listener {
     private static final Status LATE = Status.DEADLINE_EXCEEDED.withDescription("context deadline exceeded");
     private static final Status BROKEN = Status.INTERNAL.withDescription("the server failed on this call");
 
+    /** Has at most a request and a chunk of the response for each call. */
+    private static final TimeSlicedQueue COMPLETIONS = new TimeSlicedQueue();
+
     private enum State {
         AWAITED,
         OPEN,
@@ -54,6 +59,10 @@ final class JsonCall implements RawCall, HttpCall.Listener {
     private final Http2Headers headers;
     private final JsonInput input;
     private final JsonOutput output;
+
+    /** The last request that the service got, which it may keep until it finishes the call. */
+    private final RequestBudget.Reservation delivered;
+
     private final long startNanos = System.nanoTime();
 
     private State state = State.AWAITED;
@@ -67,6 +76,7 @@ final class JsonCall implements RawCall, HttpCall.Listener {
         this.headers = headers;
         input = new JsonInput(this, http, target);
         output = new JsonOutput(this, http, target);
+        delivered = http.reserve(() -> fail(RequestBudget.TOO_MANY_BYTES));
         http.read();
     }
 
@@ -88,9 +98,9 @@ final class JsonCall implements RawCall, HttpCall.Listener {
     }
 
     @Override
-    public void onMalformed(String why) {
+    public void onInputFailed(Status status) {
         if (input.isOpen()) {
-            fail(Status.INVALID_ARGUMENT.withDescription(why));
+            fail(status);
         }
     }
 
@@ -123,7 +133,9 @@ final class JsonCall implements RawCall, HttpCall.Listener {
     void onRequest(ByteBuf message) {
         begin();
         try {
-            if (state == State.OPEN) {
+            if (state == State.OPEN && !delivered.tryRetain(message.readableBytes())) {
+                fail(RequestBudget.TOO_MANY_BYTES);
+            } else if (state == State.OPEN) {
                 target.observer().messageReceived(target.name(), message.readableBytes());
                 tell(open -> open.onMessage(message));
             }
@@ -156,7 +168,7 @@ final class JsonCall implements RawCall, HttpCall.Listener {
     void elsewhere(Supplier<Runnable> work) {
         target.conversions().execute(() -> {
             Runnable then = outcome(work);
-            Turns.add(http.loop(), () -> goOn(then));
+            COMPLETIONS.submit(http.loop(), () -> goOn(then));
             Thread.yield(); // where processors are few, a put's thread may be waiting for one
         });
     }
@@ -179,7 +191,7 @@ final class JsonCall implements RawCall, HttpCall.Listener {
 
     private void giveUp(Throwable failure) {
         LOG.error("{} failed", target.name(), failure);
-        input.parsingFailed();
+        input.endParsing();
         output.close();
         http.abort();
         fail(BROKEN);
@@ -227,6 +239,7 @@ final class JsonCall implements RawCall, HttpCall.Listener {
 
     @Override
     public void reply(ByteBuf framedMessage) {
+        delivered.release();
         if (state == State.OPEN) {
             int bytes = framedMessage.readableBytes() - PREFIX_BYTES;
             target.observer().messagesSent(target.name(), 1, bytes);
@@ -239,6 +252,11 @@ final class JsonCall implements RawCall, HttpCall.Listener {
 
     @Override
     public void finish(Status status, Metadata trailers) {
+        delivered.release();
+        finish(status);
+    }
+
+    private void finish(Status status) {
         if (state != State.ENDED) {
             end(status);
             output.finish(status);
@@ -248,7 +266,7 @@ final class JsonCall implements RawCall, HttpCall.Listener {
     /** Ends the call with an error that the handler has not chosen. */
     void fail(Status status) {
         boolean open = state == State.OPEN;
-        finish(status, new Metadata());
+        finish(status);
         if (open) {
             tell(ended -> ended.onCancel(status));
         }
@@ -257,6 +275,9 @@ final class JsonCall implements RawCall, HttpCall.Listener {
     private void end(Status status) {
         if (state == State.OPEN) {
             target.observer().callEnded(target.name(), status.getCode(), System.nanoTime() - startNanos);
+        }
+        if (state != State.ENDED) {
+            delivered.releaseWhenProcessed();
         }
         state = State.ENDED;
         if (deadline != null) {
@@ -281,6 +302,16 @@ final class JsonCall implements RawCall, HttpCall.Listener {
     @Override
     public void whenRoom(long expectedBytes, Runnable make) {
         http.whenRoom(expectedBytes, () -> guard(make));
+    }
+
+    @Override
+    public boolean isAuthenticated() {
+        return http.isAuthenticated();
+    }
+
+    @Override
+    public void markAuthenticated() {
+        http.markAuthenticated();
     }
 
     @Override

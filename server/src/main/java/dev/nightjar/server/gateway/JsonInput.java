@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.gateway;
 
+import dev.nightjar.wire.RequestBudget;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
@@ -12,7 +13,6 @@ import io.grpc.Status;
 import io.grpc.StatusException;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufInputStream;
-import io.netty.util.AttributeKey;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.UncheckedIOException;
@@ -34,32 +34,21 @@ final class JsonInput {
     static final int SHORT_BYTES = 8 * 1024;
 
     private static final Status CUT_OFF = Status.INVALID_ARGUMENT.withDescription("unexpected EOF");
-    private static final Status KEEPS_TOO_MUCH =
-            Status.RESOURCE_EXHAUSTED.withDescription("too many unfinished requests on this connection");
 
-    /** Requests of one connection that are not whole: some dozens of the default largest size. */
-    private static final long MAX_KEPT_BYTES = 128L << 20;
+    /** Estimated heap of one value in the parser's tree and in the message that is built from it. */
+    private static final int VALUE_BYTES = 128;
 
     /** A parser may quote what it was given. */
     private static final int MAX_REASON_LENGTH = 200;
-
-    private static final AttributeKey<KeptBytes> KEPT = AttributeKey.valueOf(JsonInput.class, "kept");
-
-    /** What all calls of a connection keep of requests that are not whole. */
-    private static final class KeptBytes {
-        private long sum;
-    }
 
     private final JsonCall call;
     private final HttpCall http;
     private final Target target;
     private final JsonObjects objects;
-    private final KeptBytes ofConnection;
+    private final RequestBudget.Reservation reservation;
 
-    private int keptBytes;
-
-    /** Length of the request that another thread parses. */
-    private int parsingBytes;
+    /** Memory of the request that another thread parses. It stays charged if the call ends meanwhile. */
+    private long parsingBytes;
 
     /** Has been parsed there, and comes next. */
     private @Nullable ByteBuf parsed;
@@ -71,14 +60,14 @@ final class JsonInput {
     private boolean bodyEnded;
 
     /** The handler has all requests that it will get. */
-    private boolean done;
+    private volatile boolean done;
 
     JsonInput(JsonCall call, HttpCall http, Target target) {
         this.call = call;
         this.http = http;
         this.target = target;
         objects = new JsonObjects(target.maxTextBytes(), http::buffer);
-        ofConnection = http.ofConnection(KEPT, KeptBytes::new);
+        reservation = http.reserve(() -> call.fail(RequestBudget.TOO_MANY_BYTES));
     }
 
     void onBody(ByteBuf piece) {
@@ -113,7 +102,7 @@ final class JsonInput {
             parsed.release();
             parsed = null;
         }
-        countKept();
+        var _ = reservation.tryResize(parsingBytes); // shrinks
     }
 
     /** Hands on all that has come and that is wanted. */
@@ -126,10 +115,7 @@ final class JsonInput {
             while (isFlowing() && deliverNext()) {
                 // as long as there are whole objects
             }
-            countKept();
-            if (ofConnection.sum > MAX_KEPT_BYTES) {
-                throw KEEPS_TOO_MUCH.asException();
-            }
+            charge(parsingBytes);
             if (bodyEnded && isFlowing()) {
                 deliverEnd();
             }
@@ -158,24 +144,40 @@ final class JsonInput {
         if (json == null) {
             return false;
         }
-        if (json.readableBytes() <= SHORT_BYTES) {
-            deliver(message(json));
-        } else {
-            parsingBytes = json.readableBytes();
-            ByteBuf copy = json.copy(); // what comes next may move it
-            call.elsewhere(() -> parseLong(copy));
+        reservation.markProgress();
+        try {
+            if (json.readableBytes() <= SHORT_BYTES) {
+                deliver(message(json));
+            } else {
+                long bytes = json.readableBytes() + (long) VALUE_BYTES * objects.lastValues();
+                charge(bytes);
+                ByteBuf retained = json.retain();
+                parsingBytes = bytes;
+                call.elsewhere(() -> parseLong(retained));
+            }
+        } finally {
+            json.release();
         }
         return true;
+    }
+
+    private void charge(long forParsing) throws StatusException {
+        if (!reservation.tryResize(forParsing + objects.capacity() + (parsed == null ? 0 : parsed.capacity()))) {
+            throw RequestBudget.TOO_MANY_BYTES.asException();
+        }
     }
 
     /** On another thread: what the loop is to do then. */
     private Runnable parseLong(ByteBuf json) {
         try {
+            if (done) {
+                return this::endParsing;
+            }
             ByteBuf message = message(json);
             return () -> goOn(message);
         } catch (StatusException e) {
             return () -> {
-                parsingFailed();
+                endParsing();
                 call.fail(e.getStatus());
             };
         } finally {
@@ -183,16 +185,18 @@ final class JsonInput {
         }
     }
 
-    /** A request that another thread was to parse counts no longer. */
-    void parsingFailed() {
+    /** The other thread is done with its request, one way or the other. */
+    void endParsing() {
         parsingBytes = 0;
+        if (done) {
+            reservation.release();
+        }
     }
 
     private void goOn(ByteBuf message) {
-        parsingBytes = 0;
+        endParsing();
         if (done) {
             message.release();
-            countKept();
         } else {
             parsed = message;
             deliver();
@@ -212,6 +216,7 @@ final class JsonInput {
     }
 
     private void deliver(ByteBuf message) {
+        reservation.release(); // the call charges the message; what is left here is charged again afterwards
         call.onRequest(message);
         if (target.takesOneRequest()) {
             close(); // what follows the first object is ignored, as etcd does
@@ -262,11 +267,5 @@ final class JsonInput {
         }
         String text = String.valueOf(first.getMessage()).lines().findFirst().orElse("");
         return text.substring(0, Math.min(text.length(), MAX_REASON_LENGTH));
-    }
-
-    private void countKept() {
-        int now = objects.keptBytes() + parsingBytes;
-        ofConnection.sum += now - keptBytes;
-        keptBytes = now;
     }
 }

@@ -37,6 +37,7 @@ final class JsonObjects {
 
     private int depth;
     private int values;
+    private int lastValues;
     private boolean inText;
 
     /**
@@ -64,6 +65,16 @@ final class JsonObjects {
         return kept == null ? 0 : kept.readableBytes();
     }
 
+    /** Returns the memory of the buffer. */
+    int capacity() {
+        return kept == null ? 0 : kept.capacity();
+    }
+
+    /** Returns the number of values in the object that {@link #next} returned last. */
+    int lastValues() {
+        return lastValues;
+    }
+
     /** Drops everything. */
     void close() {
         if (kept != null) {
@@ -72,11 +83,12 @@ final class JsonObjects {
         }
     }
 
-    /** The next whole object, good until the next call; null if there is none yet. */
+    /** Returns the next complete object, which the caller releases, or null if there is none yet. */
     @Nullable
     ByteBuf next() throws StatusException {
         ByteBuf all = kept;
         if (all == null || (scannedBytes == 0 && !begins(all))) {
+            close();
             return null;
         }
         int at = all.readerIndex() + scannedBytes;
@@ -84,10 +96,10 @@ final class JsonObjects {
         while (at < end) {
             at = inText ? skipText(all, at, end) : step(all, at);
             if (depth == 0) {
-                ByteBuf object = all.readSlice(at - all.readerIndex());
                 scannedBytes = 0;
+                lastValues = values;
                 values = 0;
-                return object;
+                return take(all, at - all.readerIndex());
             }
         }
         scannedBytes = at - all.readerIndex();
@@ -97,6 +109,16 @@ final class JsonObjects {
                     .asException();
         }
         return null;
+    }
+
+    /** Splits the buffer after an object, and copies the smaller part. */
+    private ByteBuf take(ByteBuf all, int length) {
+        if (length < all.readableBytes() - length) {
+            return buffers.apply(length).writeBytes(all, length);
+        }
+        ByteBuf object = all.readSlice(length);
+        kept = all.isReadable() ? buffers.apply(all.readableBytes()).writeBytes(all) : null;
+        return object;
     }
 
     /** Skips white space; true if an object follows. */

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.http;
 
+import io.grpc.Status;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
@@ -129,8 +130,8 @@ public final class HashPage implements HttpHandler {
         }
 
         @Override
-        public void onMalformed(String why) {
-            reply(HttpReply.error(400, why));
+        public void onInputFailed(Status status) {
+            reply(HttpReply.error(400, String.valueOf(status.getDescription())));
         }
 
         private void reply(HttpReply reply) {

@@ -109,6 +109,13 @@ public final class Metrics extends MetricFamilies {
     public final LiveGauge removedBytes = live(
             "nightjar_store_removed_bytes",
             "Bytes of deleted files that may still be read, so that the disk keeps them.");
+    public final LiveGauge requestBudgetUsed = live(
+            "nightjar_request_budget_used_bytes", "Memory reserved for client connections, open calls and requests.");
+    public final LiveGauge requestBudgetLimit = live(
+            "nightjar_request_budget_limit_bytes", "Size of the budget for client connections, open calls and requests.");
+    public final LiveCounter requestBudgetRejections = read(
+            "nightjar_request_budget_rejections_total",
+            "Calls, requests and connections that were rejected or evicted because the budget was exhausted.");
     public final LiveCounter ranges = read("etcd_mvcc_range_total", "Range operations.");
     public final LiveCounter puts = read("etcd_mvcc_put_total", "Put operations.");
     public final LiveCounter deletes = read("etcd_mvcc_delete_total", "Delete operations.");

@@ -66,6 +66,7 @@ final class LaneService implements RawHandler {
             Caller caller = Caller.read(headers, self);
             checkCluster(caller);
             checkMember(caller.member());
+            call.markAuthenticated();
             book.heard(caller.member(), Caller.urls(headers));
             var requests = new LaneRequests(call, caller.member(), this, observer.with(caller.member()));
             LaneRequests former = current.put(caller.member(), requests);

@@ -47,6 +47,11 @@ public final class Authority {
             this.certified = certified;
         }
 
+        private boolean isUser() {
+            AuthView view = view();
+            return !view.enabled() || (token == null ? !certified.isEmpty() : tokens.caller(token, view.revision()) != null);
+        }
+
         /** Null if what it shows is not good, or not any more. */
         @Nullable
         Caller caller() {
@@ -74,6 +79,13 @@ public final class Authority {
         boolean counts = token == null && certificates && !headers.contains(GATEWAY_HEADER);
         String certified = counts ? CertificateNames.commonName(call.tlsSession()) : null;
         return new Identity(token, certified == null ? "" : certified);
+    }
+
+    /** Marks the call's connection as authenticated if the call has valid credentials or needs none. */
+    public void recognize(RawCall call, Http2Headers headers) {
+        if (!call.isAuthenticated() && identify(call, headers).isUser()) {
+            call.markAuthenticated();
+        }
     }
 
     private static @Nullable String text(Http2Headers headers, String name) {

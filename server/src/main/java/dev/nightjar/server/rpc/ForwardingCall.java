@@ -65,6 +65,16 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
+    public boolean isAuthenticated() {
+        return call.isAuthenticated();
+    }
+
+    @Override
+    public void markAuthenticated() {
+        call.markAuthenticated();
+    }
+
+    @Override
     public EventLoop loop() {
         return call.loop();
     }

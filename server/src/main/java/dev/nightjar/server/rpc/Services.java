@@ -159,6 +159,7 @@ public final class Services {
 
     private void guarded(String method, boolean stream, RawHandler handler) {
         handlers.put(method, (RawCall call, Http2Headers headers) -> {
+            authority.recognize(call, headers);
             ApiError refused = guard.check(method, headers, stream);
             if (refused != null) {
                 call.finish(Errors.status(refused), new Metadata());

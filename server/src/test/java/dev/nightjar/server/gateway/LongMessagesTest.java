@@ -62,7 +62,7 @@ class LongMessagesTest {
                         Map.of(RANGE, (call, headers) -> new Range(call)),
                         new WireObserver() {},
                         MESSAGE_LIMIT,
-                        handedOn::add))
+                        handedOn::add, (call, headers) -> call.markAuthenticated()))
                 .start();
     }
 

@@ -84,6 +84,14 @@ class FakeCall implements RawCall {
     }
 
     @Override
+    public boolean isAuthenticated() {
+        return true;
+    }
+
+    @Override
+    public void markAuthenticated() {}
+
+    @Override
     public EventLoop loop() {
         return Objects.requireNonNull(loop, "nothing in this test changes threads");
     }

@@ -1,0 +1,244 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fault;
+
+import static dev.nightjar.verify.fault.Attacker.END_STREAM;
+import static dev.nightjar.verify.fault.Attacker.MAX_FRAME_BYTES;
+import static dev.nightjar.verify.fault.Attacker.grpc;
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
+import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
+import dev.nightjar.verify.driver.Accounts;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.ServerHttp;
+import dev.nightjar.verify.driver.ServerKind;
+import io.netty.handler.codec.http2.Http2Headers;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Base64;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.zip.GZIPOutputStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Floods of connections, calls and incomplete requests against a small heap, while another client keeps writing. */
+class RequestFloodTest {
+    private static final String WATCH = "/etcdserverpb.Watch/Watch";
+    private static final String AUTHENTICATE = "/etcdserverpb.Auth/Authenticate";
+    private static final String REJECTIONS = "nightjar_request_budget_rejections_total";
+    private static final String LOG_LINE = "request memory budget exhausted";
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final int MIB = 1 << 20;
+
+    @RegisterExtension
+    final FreshServer fresh = new FreshServer(ServerKind.NIGHTJAR, "-Xmx256m", "--bcrypt-cost=6");
+
+    private String token = "";
+
+    @BeforeEach
+    void enableAuthentication() {
+        var _ = Accounts.enable(fresh.api());
+        token = Accounts.token(fresh.api(), Accounts.ROOT);
+    }
+
+    @ParameterizedTest(name = "authenticated: {0}")
+    @ValueSource(booleans = {false, true})
+    void unclosed_json_objects(boolean authenticated) throws Exception {
+        byte[] body = ("{\"key\":\"" + "A".repeat(3 * MIB)).getBytes(US_ASCII);
+        String head = "POST /v3/kv/range HTTP/1.1\r\nHost: x\r\nContent-Length: 4000000\r\n"
+                + (authenticated ? "Authorization: " + token + "\r\n" : "") + "\r\n";
+        attack(120, "{\"code\":8,", client -> client.reading().text(head).bytes(body));
+    }
+
+    @Test
+    void many_small_unclosed_json_objects() throws Exception {
+        String request = "POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: 4000000\r\n\r\n{\"a\":\""
+                + "A".repeat(140_000);
+        attack(1500, "{\"code\":8,", client -> client.reading().text(request));
+    }
+
+    @Test
+    void unclosed_json_objects_over_http2() throws Exception {
+        byte[] body = ("{\"key\":\"" + "A".repeat(300_000)).getBytes(US_ASCII);
+        attack(300, "", client -> {
+            client.reading().http2();
+            for (int i = 0; i < 3; i++) {
+                client.headers(Attacker.request("POST", "/v3/kv/range"), 0).data(body, 0);
+            }
+        });
+    }
+
+    @Test
+    void incomplete_websocket_frames() throws Exception {
+        byte[] frame = ByteBuffer.allocate(3 * MIB)
+                .putShort((short) 0x81ff)
+                .putLong(4 * MIB)
+                .array();
+        attack(120, "\"code\":8,", client -> client.webSocket("/v3/watch").reading().bytes(frame));
+    }
+
+    @Test
+    void incomplete_http1_headers() throws Exception {
+        String head = "GET /health HTTP/1.1\r\nHost: x\r\n" + "a:b\r\n".repeat(15_000);
+        attack(500, "429 Too Many Requests", client -> client.reading().text(head));
+    }
+
+    @Test
+    void pipelined_requests_whose_responses_are_not_read() throws Exception {
+        String requests = "GET /v3/openapi.json HTTP/1.1\r\nHost: x\r\n\r\n".repeat(1000);
+        attack(400, "", client -> client.text(requests));
+    }
+
+    @Test
+    void incomplete_http2_headers() throws Exception {
+        byte[] part = new byte[MAX_FRAME_BYTES];
+        attack(2500, "too many open calls", client -> {
+            client.reading().http2().frame(Attacker.HEADERS, 0, 1, part);
+            for (int i = 0; i < 3; i++) {
+                client.frame(Attacker.CONTINUATION, 0, 1, part);
+            }
+        });
+    }
+
+    @ParameterizedTest(name = "authenticated: {0}")
+    @ValueSource(booleans = {false, true})
+    void half_a_million_watch_calls(boolean authenticated) throws Exception {
+        Http2Headers headers = authenticated ? grpc(WATCH).set("token", token) : grpc(WATCH);
+        attack(1, "too many open calls", client -> open(client.reading().http2(), headers, 500_000));
+    }
+
+    @Test
+    void watch_calls_whose_rejections_are_not_read() throws Exception {
+        attack(2, "", client -> open(client.http2(), grpc(WATCH), 1_000_000));
+    }
+
+    @Test
+    void watch_calls_with_many_headers_on_many_connections() throws Exception {
+        Http2Headers headers = grpc(WATCH);
+        for (int i = 0; i < 1000; i++) {
+            headers.add("authorization", "x");
+        }
+        attack(200, "", client -> open(client.reading().http2(), headers, 50));
+    }
+
+    @Test
+    void calls_that_declare_a_large_message_and_send_one_byte() throws Exception {
+        byte[] start = ByteBuffer.allocate(6).put((byte) 0).putInt(2_000_000).array();
+        attack(20, "too many unfinished requests", client -> {
+            client.reading().http2();
+            for (int i = 0; i < 500; i++) {
+                client.headers(grpc(WATCH), 0).data(start, 0);
+            }
+        });
+    }
+
+    @Test
+    void http2_responses_that_are_not_read() throws Exception {
+        attack(40, "", client -> {
+            client.reading().http2();
+            for (int i = 0; i < 500; i++) {
+                client.headers(Attacker.request("GET", "/v3/openapi.json"), END_STREAM);
+            }
+        });
+    }
+
+    @Test
+    void compressed_logins_with_huge_credentials_that_are_cancelled() throws Exception {
+        byte[] message = gzip(AuthenticateRequest.newBuilder()
+                .setName("n".repeat(500_000))
+                .setPassword("p".repeat(1_000_000))
+                .build());
+        survive(8, "", client -> {
+            client.reading().http2();
+            for (int i = 0; i < 300; i++) {
+                client.headers(grpc(AUTHENTICATE).set("grpc-encoding", "gzip"), 0)
+                        .data(message, END_STREAM);
+                if (i % 2 == 0) {
+                    client.reset();
+                }
+            }
+        });
+    }
+
+    private static void open(Attacker.Connection client, Http2Headers headers, int calls) throws IOException {
+        for (int i = 0; i < calls; i++) {
+            client.headers(headers, 0);
+        }
+    }
+
+    private static byte[] gzip(MessageLite message) throws IOException {
+        var bytes = new ByteArrayOutputStream();
+        try (var out = new GZIPOutputStream(bytes)) {
+            message.writeTo(out);
+        }
+        return ByteBuffer.allocate(5 + bytes.size())
+                .put((byte) 1)
+                .putInt(bytes.size())
+                .put(bytes.toByteArray())
+                .array();
+    }
+
+    /** The server survives an attack, reports it once, and has its memory back afterwards. */
+    private void attack(int connections, String expectedResponse, Attacker.Script script) throws Exception {
+        survive(connections, expectedResponse, script);
+        assertThat(metric(REJECTIONS)).isPositive();
+        var _ = fresh.server().output().await(LOG_LINE, TIMEOUT);
+        assertThat(fresh.server().output().lines().stream().filter(line -> line.contains(LOG_LINE)))
+                .hasSizeLessThanOrEqualTo(2);
+    }
+
+    private void survive(int connections, String expectedResponse, Attacker.Script script) throws Exception {
+        ApiClient bystander = fresh.api().withToken(token);
+        var done = new AtomicBoolean();
+        var puts = CompletableFuture.runAsync(
+                () -> {
+                    while (!done.get()) {
+                        var _ = bystander
+                                .kv()
+                                .withDeadlineAfter(10, TimeUnit.SECONDS)
+                                .put(ApiClient.putRequest("bystander", ByteString.copyFrom(new byte[1000])));
+                    }
+                },
+                Thread::startVirtualThread);
+        try (Attacker attacker = new Attacker(fresh.server().clientPort())) {
+            attacker.run(connections, script);
+            Await.until("the attacker gets " + expectedResponse, TIMEOUT, () -> {
+                assertThat(ServerHttp.get(fresh.server(), "/version").statusCode()).isEqualTo(200);
+                return attacker.received(expectedResponse);
+            });
+            newClientsAreServed();
+        } finally {
+            done.set(true);
+        }
+        puts.join();
+        Await.until("the budget is free", TIMEOUT, () -> metric("nightjar_request_budget_used_bytes") < MIB);
+    }
+
+    private void newClientsAreServed() {
+        try (ApiClient client = new ApiClient(fresh.server().endpoint())) {
+            var _ = client.withToken(token).put(ByteString.copyFromUtf8("large"), ByteString.copyFrom(new byte[MIB]));
+        }
+        String put = "{\"key\":\"YQ==\",\"value\":\"" + Base64.getEncoder().encodeToString(new byte[MIB]) + "\"}";
+        assertThat(ServerHttp.send(fresh.server().endpoint(), "POST", "/v3/kv/put", put, "Authorization", token)
+                        .body())
+                .contains("revision");
+    }
+
+    private double metric(String name) {
+        return ServerHttp.metric(fresh.server(), name);
+    }
+}

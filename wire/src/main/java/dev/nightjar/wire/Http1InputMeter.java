@@ -1,0 +1,146 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufHolder;
+import io.netty.channel.ChannelDuplexHandler;
+import io.netty.channel.ChannelHandler;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.http.HttpContent;
+import io.netty.handler.codec.http.HttpMessageDecoderResult;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpUtil;
+import io.netty.handler.codec.http.LastHttpContent;
+import io.netty.handler.codec.http.websocketx.WebSocketFrame;
+import io.netty.handler.flow.FlowControlHandler;
+import io.netty.util.ReferenceCountUtil;
+
+/**
+ * Charges the {@link RequestBudget} for the input that waits in the pipeline of an HTTP/1.1 or WebSocket connection.
+ * Owned by the connection's event loop.
+ *
+ * <p>Netty's decoders do not expose what they buffer. This handler stands before them and counts the bytes that go in;
+ * {@link #messageQueue} stands behind them and subtracts the encoded size of the messages that come out.
+ */
+final class Http1InputMeter extends ChannelDuplexHandler {
+    /** An incomplete header block is held parsed, and a header takes as few as four bytes on the wire. */
+    private static final int HTTP_EXPANSION = RequestBudget.HEADER_BYTES / 4;
+
+    /** The buffer of an incomplete frame grows by doubling. */
+    private static final int WEBSOCKET_EXPANSION = 2;
+
+    /** Estimated memory of a decoded message without its headers and content. */
+    private static final int MESSAGE_BYTES = 256;
+
+    private static final int CRLF = 2;
+
+    private final RequestBudget.Reservation reservation;
+    private final Runnable reject;
+    private long undecodedBytes;
+    private long queuedBytes;
+    private int expansion = HTTP_EXPANSION;
+    private boolean chunked;
+    private boolean stopped;
+
+    /** @param reject closes the connection when the budget is exhausted */
+    Http1InputMeter(RequestBudget.Account account, Runnable reject) {
+        this.reject = reject;
+        reservation = account.reserve(this::reject);
+    }
+
+    /** Returns the estimated memory of a request's line and headers. */
+    static long headBytes(HttpRequest request) {
+        return encodedHeadBytes(request)
+                + (long) RequestBudget.HEADER_BYTES * request.headers().size();
+    }
+
+    /** Returns the handler that keeps decoded messages until the connection asks for them. */
+    ChannelHandler messageQueue() {
+        return new FlowControlHandler() {
+            @Override
+            public void channelRead(ChannelHandlerContext ctx, Object message) throws Exception {
+                undecodedBytes = Math.max(0, undecodedBytes - encodedBytes(message));
+                queuedBytes += retainedBytes(message);
+                super.channelRead(ctx, message);
+            }
+        };
+    }
+
+    /** The connection has taken a message from the queue. */
+    void onDequeued(Object message) {
+        queuedBytes -= retainedBytes(message);
+        reservation.markProgress();
+        if (queuedBytes == 0 && undecodedBytes == 0) {
+            reservation.release();
+        }
+    }
+
+    /** The connection speaks WebSocket from now on. */
+    void onUpgrade() {
+        expansion = WEBSOCKET_EXPANSION;
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext ctx, Object bytes) {
+        if (stopped) {
+            ReferenceCountUtil.release(bytes);
+            return;
+        }
+        undecodedBytes += ((ByteBuf) bytes).readableBytes();
+        ctx.fireChannelRead(bytes);
+        if (!stopped && !reservation.tryResize(queuedBytes + undecodedBytes * expansion)) {
+            reject();
+        }
+    }
+
+    @Override
+    public void handlerRemoved(ChannelHandlerContext ctx) {
+        stopped = true;
+        reservation.release();
+    }
+
+    private void reject() {
+        stopped = true;
+        reject.run();
+    }
+
+    private static long retainedBytes(Object message) {
+        return MESSAGE_BYTES
+                + switch (message) {
+                    case HttpRequest request -> headBytes(request);
+                    case LastHttpContent last ->
+                        last.content().readableBytes()
+                                + (long) RequestBudget.HEADER_BYTES
+                                        * last.trailingHeaders().size();
+                    case ByteBufHolder holder -> holder.content().readableBytes();
+                    default -> 0;
+                };
+    }
+
+    /** The size of a message on the wire. Chunk extensions and trailers are not seen, and so stay charged. */
+    private long encodedBytes(Object message) {
+        return switch (message) {
+            case HttpRequest request -> {
+                chunked = HttpUtil.isTransferEncodingChunked(request);
+                yield encodedHeadBytes(request);
+            }
+            case HttpContent content -> {
+                int length = content.content().readableBytes();
+                yield chunked ? Integer.toHexString(length).length() + CRLF + length + CRLF : length;
+            }
+            case WebSocketFrame frame -> {
+                int length = frame.content().readableBytes();
+                yield length + (length < 126 ? 6 : length < 65_536 ? 8 : 14); // RFC 6455, section 5.2, masked
+            }
+            default -> 0;
+        };
+    }
+
+    private static long encodedHeadBytes(HttpRequest request) {
+        int textBytes = request.decoderResult() instanceof HttpMessageDecoderResult result ? result.totalSize() : 0;
+        return textBytes + (long) CRLF * (request.headers().size() + 2);
+    }
+}
