@@ -439,4 +439,14 @@
     </plugins>
   </build>
 
+  <profiles>
+    <profile>
+      <!-- ./check without the full tier: leaves out tests tagged "full", and most of the verify module. -->
+      <id>quick</id>
+      <properties>
+        <nightjar.excludedTags>figures,etcdctl,full</nightjar.excludedTags>
+      </properties>
+    </profile>
+  </profiles>
+
 </project>

@@ -65,4 +65,26 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
+
+  <profiles>
+    <profile>
+      <!-- Nearly all tests here start servers or foreign clients, so the quick tier names the exceptions. -->
+      <id>quick</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <configuration>
+              <includes>
+                <include>dev/nightjar/verify/SmokeTest.java</include>
+                <include>dev/nightjar/verify/check/*Test.java</include>
+                <include>dev/nightjar/verify/layering/*Test.java</include>
+              </includes>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

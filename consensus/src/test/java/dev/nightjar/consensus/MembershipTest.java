@@ -6,6 +6,7 @@ package dev.nightjar.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("full")
 class MembershipTest {
     private static final MemberId ONE = new MemberId(1);
     private static final MemberId TWO = new MemberId(2);

@@ -6,6 +6,7 @@ package dev.nightjar.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * In the end all members hold the same commands, each at most once, every acknowledged one among them; and no confirmed
  * read has missed a write that was acknowledged before it began.
  */
+@Tag("full")
 class NemesisTest {
     private static final int EVENTS = 30;
 

@@ -47,6 +47,10 @@ final class AnswerRoom {
         this.unread = unread;
     }
 
+    long queuedBytes() {
+        return queuedBytes;
+    }
+
     boolean hasQueued() {
         return queuedBytes > 0;
     }

@@ -253,7 +253,7 @@ final class ServerConnection extends Http2ConnectionHandler {
     private void chargeBuffers(Channel channel) {
         long bytes = CODEC_BYTES + internalBuffer().capacity() + headerBlock.bufferedBytes();
         if (!account().isAuthenticated()) {
-            bytes += channel.bytesBeforeWritable(); // acknowledgements of settings and pings that are not read
+            bytes += room.queuedBytes() + channel.bytesBeforeWritable(); // responses and control frames not yet read
         }
         if (bytes == connectionBytes || !channel.isActive()) {
             return;

@@ -6,6 +6,7 @@ package dev.nightjar.wire;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Clients that call and do not read what they called for. */
 @ExtendWith(LeakCheck.class)
+@Tag("full")
 class AnswerRoomTest {
 
     private static final int INITIAL_WINDOW = 4; // the setting's id

@@ -6,6 +6,7 @@ package dev.nightjar.core.apply;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
 import java.io.IOException;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A leader with leases over a long time, in which it is killed now and then: no lease ends before its time, counted
  * from the last renewal that was answered, and none lasts much longer. Some clients talk to a member that follows.
  */
+@Tag("full")
 class LeaseTimeTest {
     private static final int SEEDS = 100;
     private static final int STEPS = 600;

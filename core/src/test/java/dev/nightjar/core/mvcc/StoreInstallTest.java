@@ -9,6 +9,7 @@ import static dev.nightjar.core.mvcc.StoreSteps.options;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import org.junit.jupiter.api.Tag;
 import dev.nightjar.core.storage.HostileFileSystem;
 import dev.nightjar.core.storage.SegmentLog;
 import dev.nightjar.core.storage.StoreFailedException;
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.Test;
  * A store that writes, and one that is behind and gets its snapshots, on a disk that may fail at any operation: whatever
  * happens, the second is as it was or as the snapshot, and who has begun to read ends with what there was.
  */
+@Tag("full")
 class StoreInstallTest {
 
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 60);

@@ -6,6 +6,7 @@ package dev.nightjar.server.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.consensus.MemberId;
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Clients write on all members at once; each key is written once, so that its version tells how often it was. */
 @Timeout(300)
+@Tag("full")
 final class ThreeMembersTest {
     private static final int WRITES = 300;
     private static final int ROUNDS = 4;

@@ -157,6 +157,18 @@ class RequestFloodTest {
     }
 
     @Test
+    void reflection_responses_that_are_not_read() throws Exception {
+        byte[] request = "\0\0\0\0\23\"\21etcdserverpb.Auth".getBytes(US_ASCII); // file_containing_symbol
+        attack(20, "", client -> {
+            client.reading().http2();
+            for (int i = 0; i < 300; i++) {
+                client.headers(grpc("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"), 0)
+                        .data(request, 0);
+            }
+        });
+    }
+
+    @Test
     void compressed_logins_with_huge_credentials_that_are_cancelled() throws Exception {
         byte[] message = gzip(AuthenticateRequest.newBuilder()
                 .setName("n".repeat(500_000))

@@ -1,0 +1,162 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.wire.RequestBudget.Account;
+import dev.nightjar.wire.RequestBudget.Reservation;
+import io.netty.channel.embedded.EmbeddedChannel;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class RequestBudgetTest {
+    private static final int MIB = 1 << 20;
+
+    private final EmbeddedChannel loop = new EmbeddedChannel();
+    private final List<String> evicted = new ArrayList<>();
+    private long nowNanos;
+
+    /** Each pool has 16 MiB for authenticated connections, and 4 MiB for the others. */
+    private final RequestBudget budget = new RequestBudget(64L * MIB, MIB, () -> nowNanos);
+
+    @BeforeEach
+    void freezeTime() {
+        loop.freezeTime();
+    }
+
+    private void advance(long millis) {
+        nowNanos += TimeUnit.MILLISECONDS.toNanos(millis);
+        loop.advanceTimeBy(millis, TimeUnit.MILLISECONDS);
+        loop.runPendingTasks();
+    }
+
+    private Account anonymous(String name) {
+        return budget.open(loop.eventLoop(), name, () -> evicted.add(name));
+    }
+
+    private Account user(String name) {
+        Account account = anonymous(name);
+        account.markAuthenticated();
+        return account;
+    }
+
+    private Reservation hold(Account account, String name, int bytes) {
+        Reservation reservation = account.reserve(() -> evicted.add(name));
+        assertThat(reservation.tryResize(bytes)).as(name).isTrue();
+        return reservation;
+    }
+
+    @Test
+    void one_connection_gets_half_of_a_pool_and_keeps_what_it_has() {
+        Account greedy = user("greedy");
+        assertThat(greedy.tryOpenCall(8 * MIB)).isTrue();
+        assertThat(greedy.tryOpenCall(1)).isFalse();
+        Reservation requests = hold(greedy, "requests", 8 * MIB);
+        assertThat(greedy.reserve(() -> {}).tryResize(1)).isFalse();
+        assertThat(user("other").tryOpenCall(MIB)).isTrue();
+        advance(1);
+        assertThat(evicted).isEmpty();
+        assertThat(budget.rejections()).isEqualTo(2);
+
+        requests.release();
+        greedy.close();
+        assertThat(budget.usedBytes()).isEqualTo(MIB);
+    }
+
+    @Test
+    void stalled_requests_are_evicted_for_a_larger_one_that_arrives() {
+        for (int i = 0; i < 32; i++) {
+            var _ = hold(user("u"), "stalled " + i, MIB / 2);
+            advance(100);
+        }
+        var _ = hold(user("new"), "new", MIB);
+        advance(1);
+        assertThat(evicted).containsExactly("stalled 0", "stalled 1", "stalled 2", "stalled 3", "stalled 4", "stalled 5");
+    }
+
+    @Test
+    void a_victim_that_completes_its_request_in_time_is_spared() {
+        Reservation first = hold(anonymous("a"), "first", MIB);
+        for (int i = 0; i < 4; i++) {
+            advance(100);
+            var _ = hold(anonymous("a"), "later " + i, MIB);
+        }
+        first.markProgress();
+        advance(1);
+        assertThat(evicted).containsExactly("later 0");
+    }
+
+    @Test
+    void a_connection_that_completes_calls_outlasts_smaller_ones_that_do_not() {
+        Account busy = user("busy");
+        assertThat(busy.tryOpenCall(4 * MIB)).isTrue();
+        for (int i = 0; i < 200; i++) {
+            assertThat(user("idle").tryOpenCall(64 << 10)).isTrue();
+            advance(10);
+            busy.closeCall(0);
+        }
+        assertThat(evicted).containsOnly("idle");
+    }
+
+    @Test
+    void unauthenticated_connections_cannot_displace_authenticated_ones() {
+        Account user = user("user");
+        var _ = hold(user, "user's request", 4 * MIB);
+        advance(5000);
+        for (int i = 0; i < 100; i++) {
+            var _ = anonymous("a").reserve(() -> evicted.add("anonymous")).tryResize(MIB);
+            advance(10);
+        }
+        assertThat(evicted).containsOnly("anonymous");
+        var _ = hold(user, "another", 4 * MIB);
+    }
+
+    @Test
+    void only_small_requests_pass_while_victims_still_hold_their_memory() {
+        for (int i = 0; i < 6; i++) {
+            var _ = hold(anonymous("a"), "large", MIB);
+        }
+        assertThat(anonymous("a").reserve(() -> {}).tryResize(100_000)).isFalse();
+        var _ = hold(anonymous("a"), "small", 1000);
+    }
+
+    @Test
+    void a_write_in_flight_is_not_evicted_and_evicts_nobody_in_vain() {
+        var _ = hold(user("u"), "innocent", 1000);
+        for (int i = 0; i < 20; i++) {
+            assertThat(user("u").reserve(() -> evicted.add("write")).tryRetain(MIB))
+                    .isTrue();
+            advance(100);
+        }
+        assertThat(evicted).isEmpty();
+
+        advance(10_000);
+        var _ = hold(user("u"), "new", 1000);
+        advance(1);
+        assertThat(evicted).containsOnly("write");
+    }
+
+    @Test
+    void a_cancelled_request_stays_charged_while_a_queue_may_hold_it() {
+        Reservation request = user("u").reserve(() -> {});
+        assertThat(request.tryRetain(MIB)).isTrue();
+        request.releaseWhenProcessed();
+        advance(9_999);
+        assertThat(budget.usedBytes()).isEqualTo(MIB);
+        advance(1);
+        assertThat(budget.usedBytes()).isZero();
+    }
+
+    @Test
+    void one_request_fits_however_small_the_heap_is() {
+        RequestBudget tiny = new RequestBudget(1000, MIB, () -> 0);
+        assertThat(tiny.open(loop.eventLoop(), "a", () -> {}).reserve(() -> {}).tryResize(MIB))
+                .isTrue();
+    }
+}
