@@ -4,6 +4,8 @@
  */
 package dev.nightjar.wire;
 
+import io.netty.handler.codec.http2.Http2Exception;
+import java.util.concurrent.TimeUnit;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.http2.Http2Error;
@@ -15,9 +17,16 @@ import io.netty.handler.codec.http2.Http2Stream;
 /** Takes a connection's frames, checked by Netty, in the order of the wire, to whom they concern; on its loop. */
 final class FrameReader extends Http2FrameAdapter {
 
+    /** Each SETTINGS frame visits every open stream. Clients that tune their windows send ten a second at most. */
+    static final int MAX_SETTINGS_PER_WINDOW = 1000;
+
+    private static final long SETTINGS_WINDOW_NANOS = TimeUnit.SECONDS.toNanos(30);
+
     private final ServerConnection connection;
     private final StreamRouter router;
     private final PingRule pingRule;
+    private long settingsWindowStartNanos = System.nanoTime();
+    private int settingsInWindow;
 
     FrameReader(ServerConnection connection, PingRule pingRule) {
         this.connection = connection;
@@ -76,7 +85,15 @@ final class FrameReader extends Http2FrameAdapter {
     }
 
     @Override
-    public void onSettingsRead(ChannelHandlerContext ctx, Http2Settings settings) {
+    public void onSettingsRead(ChannelHandlerContext ctx, Http2Settings settings) throws Http2Exception {
+        long now = System.nanoTime();
+        if (now - settingsWindowStartNanos > SETTINGS_WINDOW_NANOS) {
+            settingsWindowStartNanos = now;
+            settingsInWindow = 0;
+        }
+        if (++settingsInWindow > MAX_SETTINGS_PER_WINDOW) {
+            throw Http2Exception.connectionError(Http2Error.ENHANCE_YOUR_CALM, "too_many_settings");
+        }
         connection.keepalive().onSettings();
         connection.blocked().askAllLater();
     }

@@ -39,7 +39,7 @@ final class Http2Request implements HttpExchange, StreamOwner {
     private final Map<String, String> answerHeaders = new LinkedHashMap<>();
     private final AtomicBoolean responded = new AtomicBoolean();
 
-    private HttpTarget target = new HttpTarget("", Map.of());
+    private HttpTarget target = new HttpTarget("", "");
     private @Nullable Http2Call call;
     private boolean closed;
 

@@ -12,9 +12,9 @@ import java.util.Map;
  * The decoded target of a request.
  *
  * @param path decoded, without query
- * @param query decoded parameters in the order sent
+ * @param raw path and query as sent
  */
-record HttpTarget(String path, Map<String, List<String>> query) {
+record HttpTarget(String path, String raw) {
 
     /**
      * Decodes a target: a path and what follows it, or a whole URL, as a proxy is sent it; its host does not matter.
@@ -23,7 +23,13 @@ record HttpTarget(String path, Map<String, List<String>> query) {
      */
     static HttpTarget parse(String target) {
         var decoder = new QueryStringDecoder(target.substring(hostEnd(target)));
-        return new HttpTarget(decoder.path(), decoder.parameters());
+        var _ = decoder.parameters(); // validates them
+        return new HttpTarget(decoder.path(), decoder.uri());
+    }
+
+    /** Returns the parameters in the order sent. They are not cached: decoded, they take forty times the memory. */
+    Map<String, List<String>> query() {
+        return new QueryStringDecoder(raw).parameters();
     }
 
     private static int hostEnd(String target) {

@@ -124,6 +124,17 @@ class LimitsTest {
     }
 
     @Test
+    void a_flood_of_settings_ends_the_connection() throws Exception {
+        try (var port = TestPort.open()) {
+            var client = port.raw().greet();
+            for (int i = 0; i < FrameReader.MAX_SETTINGS_PER_WINDOW; i++) {
+                client.frame(H2Client.SETTINGS, 0, 0, new byte[0]);
+            }
+            assertGoaway(client, 11, "too_many_settings");
+        }
+    }
+
+    @Test
     void the_third_ping_too_many_ends_the_connection() throws Exception {
         try (var port = withLimits(limits -> limits.keepaliveMinTime(Duration.ofHours(1)))) {
             var client = port.raw().greet();

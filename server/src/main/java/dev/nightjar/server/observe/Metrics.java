@@ -31,6 +31,9 @@ public final class Metrics extends MetricFamilies {
     /** Distinct versions that clients may claim before further ones are counted together: each is a series for good. */
     static final int MAX_CLIENT_VERSIONS = 32;
 
+    /** A longer version counts as unknown, or any client could add megabytes to every scrape. */
+    private static final int MAX_CLIENT_VERSION_LENGTH = 64;
+
     private static final String PENDING_EVENTS =
             "Always 0: events are queued for no stream, they wait in the history that all share.";
 
@@ -303,7 +306,7 @@ public final class Metrics extends MetricFamilies {
     /** Counts one accepted call; {@code apiVersion} is what the client said in its headers. */
     public void clientRequest(boolean stream, @Nullable String apiVersion) {
         ClientRequests requests = unknownVersion;
-        if (apiVersion != null) {
+        if (apiVersion != null && apiVersion.length() <= MAX_CLIENT_VERSION_LENGTH) {
             ClientRequests known = requestsByVersion.get(apiVersion);
             if (known == null && requestsByVersion.size() < MAX_CLIENT_VERSIONS) {
                 known = requestsByVersion.computeIfAbsent(apiVersion, ClientRequests::new);

@@ -173,6 +173,13 @@ class MetricsTest {
     }
 
     @Test
+    void an_overlong_client_version_counts_as_unknown() {
+        metrics.clientRequest(false, "9".repeat(60_000));
+
+        assertThat(text()).contains("etcd_server_client_requests_total{client_api_version=\"unknown\",type=\"unary\"} 1");
+    }
+
+    @Test
     void labels_are_quoted() {
         metrics.healthCheck("livez", "a\"b\\c\nd", false);
 

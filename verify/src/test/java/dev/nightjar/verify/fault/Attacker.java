@@ -44,6 +44,7 @@ final class Attacker implements AutoCloseable {
 
     private static final int RST_STREAM = 3;
     private static final int SETTINGS = 4;
+    private static final int ACK = 1;
     private static final int KEPT_RESPONSE_BYTES = 4 << 10;
 
     private final int port;
@@ -169,7 +170,7 @@ final class Attacker implements AutoCloseable {
         }
 
         Connection http2() throws IOException {
-            return text("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").frame(SETTINGS, 0, 0, new byte[0]);
+            return text("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").frame(SETTINGS, 0, 0, new byte[0]).frame(SETTINGS, ACK, 0, new byte[0]);
         }
 
         Connection frame(int type, int flags, int streamId, byte[] payload) throws IOException {

@@ -10,6 +10,8 @@ import static dev.nightjar.verify.fault.Attacker.grpc;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
@@ -133,6 +135,13 @@ class RequestFloodTest {
             headers.add("authorization", "x");
         }
         attack(200, "", client -> open(client.reading().http2(), headers, 50));
+    }
+
+    @Test
+    void open_requests_with_many_query_parameters() throws Exception {
+        String query = IntStream.range(0, 1000).mapToObj(i -> Integer.toString(i, 36)).collect(Collectors.joining("&"));
+        Http2Headers headers = Attacker.request("POST", "/v3/watch?" + query);
+        attack(8, "", client -> open(client.reading().http2(), headers, 1500));
     }
 
     @Test
