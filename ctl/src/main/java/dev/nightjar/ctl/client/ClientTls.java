@@ -11,6 +11,8 @@ import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
+import java.io.IOException;
+import java.security.GeneralSecurityException;
 import java.util.List;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
@@ -75,8 +77,12 @@ final class ClientTls {
         SslContextBuilder builder = SslContextBuilder.forClient();
         if (tls.trustAll()) {
             builder.trustManager(InsecureTrustManagerFactory.INSTANCE);
-        } else if (tls.trustedCertificates() != null) {
-            builder.trustManager(tls.trustedCertificates().toFile());
+        } else {
+            try {
+                builder.trustManager(ServerChainChecker.trustManagers(tls.trustedCertificates()));
+            } catch (IOException | GeneralSecurityException e) {
+                throw unusable(e);
+            }
         }
         if (tls.certificate() != null && tls.key() != null) {
             builder.keyManager(tls.certificate().toFile(), tls.key().toFile());

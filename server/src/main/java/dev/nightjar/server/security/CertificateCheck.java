@@ -5,82 +5,77 @@
 package dev.nightjar.server.security;
 
 import dev.nightjar.server.config.TlsConfig;
+import dev.nightjar.server.security.PathValidator.Purpose;
 import io.netty.handler.ssl.OpenSslCertificateException;
-import java.io.IOException;
+import io.netty.handler.ssl.ResumableX509ExtendedTrustManager;
 import java.math.BigInteger;
 import java.net.Socket;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedTrustManager;
+import javax.net.ssl.X509TrustManager;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whose certificates are good: those that an authority has signed, that are valid now and not revoked, and that
- * have an allowed name. At a port these let clients in; a member that calls another one asks the same of that. Immutable;
- * called within handshakes, on their loops.
+ * The trust manager of all ports and outgoing connections. Accepts a certificate that has a valid chain, is not revoked
+ * and has an allowed name. Resumed sessions are checked again. Thread-safe; called during handshakes.
  */
-final class CertificateCheck extends X509ExtendedTrustManager {
+final class CertificateCheck extends X509ExtendedTrustManager implements ResumableX509ExtendedTrustManager {
     /** By this number the client is told that its certificate is bad; else it would hear of an internal error. */
     private static final int REJECTED = 28;
 
-    private final X509ExtendedTrustManager signatures;
+    private static final String UNVERIFIED = "tls: failed to verify certificate: ";
+
+    private final ChainVerifier verifier;
     private final Set<BigInteger> revoked;
     private final TlsConfig.Clients rules;
     private final String serverName;
 
+    /** Members whose address was confirmed by DNS. Sessions resume on the event loop, where a lookup must not block. */
+    private final Set<Holder> resolved = ConcurrentHashMap.newKeySet();
+
+    private record Holder(X509Certificate certificate, String address) {}
+
     /**
-     * @param authorities who may have signed; empty for those that the Java runtime trusts
-     * @param revoked serial numbers that are not let in
+     * @param authorities trust anchors; empty for those of the Java runtime
+     * @param revoked serial numbers that are refused
      * @param rules say which names are allowed, and whether clients have to come from where their certificates are for
      * @param serverName whom a server's certificate has to be for; empty for the host that was called
      */
     CertificateCheck(
-            List<X509Certificate> authorities, Set<BigInteger> revoked, TlsConfig.Clients rules, String serverName)
+            List<X509Certificate> authorities,
+            Set<BigInteger> revoked,
+            TlsConfig.Clients rules,
+            String serverName,
+            InstantSource clock)
             throws GeneralSecurityException {
-        signatures = trusting(authorities);
+        verifier = new ChainVerifier(authorities.isEmpty() ? systemAuthorities() : authorities, clock);
         this.revoked = revoked;
         this.rules = rules;
         this.serverName = serverName;
     }
 
-    private static X509ExtendedTrustManager trusting(List<X509Certificate> authorities)
-            throws GeneralSecurityException {
+    private static List<X509Certificate> systemAuthorities() throws GeneralSecurityException {
         TrustManagerFactory factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-        factory.init(authorities.isEmpty() ? null : store(authorities));
-        return (X509ExtendedTrustManager) factory.getTrustManagers()[0];
+        factory.init((KeyStore) null);
+        return List.of(((X509TrustManager) factory.getTrustManagers()[0]).getAcceptedIssuers());
     }
 
-    private static KeyStore store(List<X509Certificate> authorities) throws GeneralSecurityException {
-        KeyStore store = KeyStore.getInstance("PKCS12");
-        try {
-            store.load(null, null);
-        } catch (IOException e) {
-            throw new GeneralSecurityException(e);
-        }
-        for (int i = 0; i < authorities.size(); i++) {
-            store.setCertificateEntry(Integer.toString(i), authorities.get(i));
-        }
-        return store;
-    }
-
-    /** One of the ways to ask for the signatures' check. */
-    @FunctionalInterface
-    private interface SignatureCheck {
-        void run() throws CertificateException;
-    }
-
-    private void check(X509Certificate[] chain, SignatureCheck signaturesCheck) throws CertificateException {
+    private void check(X509Certificate[] chain, Purpose purpose) throws CertificateException {
         X509Certificate leaf = chain[0];
         try {
-            signaturesCheck.run();
+            verifier.verify(chain, purpose);
         } catch (CertificateException e) {
-            throw refusal("tls: failed to verify certificate: " + e.getMessage(), leaf, e);
+            throw refusal(UNVERIFIED + e.getMessage(), leaf, e);
         }
         for (X509Certificate certificate : chain) {
             BigInteger serial = certificate.getSerialNumber();
@@ -103,60 +98,84 @@ final class CertificateCheck extends X509ExtendedTrustManager {
     }
 
     @Override
-    public void checkClientTrusted(X509Certificate[] chain, String kind, @Nullable SSLEngine engine)
-            throws CertificateException {
-        check(chain, () -> signatures.checkClientTrusted(chain, kind, engine));
-        String address = engine == null ? null : engine.getPeerHost();
-        if (rules.fromTheirAddress() && address != null) {
-            String problem = HolderAddress.problem(chain[0], address);
+    public void checkClientTrusted(X509Certificate[] chain, String kind, SSLEngine engine) throws CertificateException {
+        check(chain, Purpose.CLIENT_AUTH);
+        Holder holder = unlistedHolder(chain[0], engine);
+        if (holder != null) {
+            String problem = HolderAddress.problem(chain[0], holder.address());
             if (problem != null) {
+                resolved.remove(holder);
                 throw refusal(problem, chain[0], null);
             }
+            resolved.add(holder);
         }
     }
 
     @Override
-    public void checkClientTrusted(X509Certificate[] chain, String kind, @Nullable Socket socket)
-            throws CertificateException {
-        check(chain, () -> signatures.checkClientTrusted(chain, kind, socket));
+    public void resumeClientTrusted(X509Certificate[] chain, SSLEngine engine) throws CertificateException {
+        check(chain, Purpose.CLIENT_AUTH);
+        Holder holder = unlistedHolder(chain[0], engine);
+        if (holder != null && !resolved.contains(holder)) {
+            throw refusal("tls: session cannot be resumed from " + holder.address(), chain[0], null);
+        }
+    }
+
+    /** Null if the client's address need not be checked, or if the certificate alone permits it. */
+    private @Nullable Holder unlistedHolder(X509Certificate leaf, SSLEngine engine) {
+        String address = engine.getPeerHost();
+        return rules.fromTheirAddress() && address != null && !HolderAddress.isListed(leaf, address)
+                ? new Holder(leaf, address)
+                : null;
+    }
+
+    @Override
+    public void checkServerTrusted(X509Certificate[] chain, String kind, SSLEngine engine) throws CertificateException {
+        resumeServerTrusted(chain, engine);
+    }
+
+    @Override
+    public void resumeServerTrusted(X509Certificate[] chain, SSLEngine engine) throws CertificateException {
+        check(chain, Purpose.SERVER_AUTH);
+        X509Certificate leaf = chain[0];
+        String host = serverName.isEmpty() ? engine.getPeerHost() : serverName;
+        if (host == null || !CertificateNames.isValidFor(leaf, host)) {
+            List<String> names = Stream.concat(
+                            CertificateNames.hosts(leaf).stream(), CertificateNames.addresses(leaf).stream())
+                    .toList();
+            String problem = names.isEmpty()
+                    ? "x509: certificate is not valid for any names, but wanted to match " + host
+                    : "x509: certificate is valid for " + String.join(", ", names) + ", not " + host;
+            throw refusal(UNVERIFIED + problem, leaf, null);
+        }
+    }
+
+    @Override
+    public void checkClientTrusted(X509Certificate[] chain, String kind, Socket socket) throws CertificateException {
+        throw noEngine();
     }
 
     @Override
     public void checkClientTrusted(X509Certificate[] chain, String kind) throws CertificateException {
-        check(chain, () -> signatures.checkClientTrusted(chain, kind));
+        throw noEngine();
     }
 
     @Override
-    public void checkServerTrusted(X509Certificate[] chain, String kind, @Nullable SSLEngine engine)
-            throws CertificateException {
-        if (serverName.isEmpty()) {
-            check(chain, () -> signatures.checkServerTrusted(chain, kind, engine));
-        } else {
-            checkServerTrusted(chain, kind);
-        }
-    }
-
-    @Override
-    public void checkServerTrusted(X509Certificate[] chain, String kind, @Nullable Socket socket)
-            throws CertificateException {
-        check(chain, () -> signatures.checkServerTrusted(chain, kind, socket));
+    public void checkServerTrusted(X509Certificate[] chain, String kind, Socket socket) throws CertificateException {
+        throw noEngine();
     }
 
     @Override
     public void checkServerTrusted(X509Certificate[] chain, String kind) throws CertificateException {
-        check(chain, () -> signatures.checkServerTrusted(chain, kind));
-        if (!serverName.isEmpty() && !CertificateNames.isValidFor(chain[0], serverName)) {
-            throw refusal(
-                    "tls: failed to verify certificate: x509: certificate is valid for "
-                            + String.join(", ", CertificateNames.hosts(chain[0])) + ", not " + serverName,
-                    chain[0],
-                    null);
-        }
+        throw noEngine();
     }
 
-    /** What clients are told, so that they can choose a certificate. */
+    private static CertificateException noEngine() {
+        return new CertificateException("the peer's name can be checked only with an SSLEngine");
+    }
+
+    /** Sent to clients, so that they can choose a certificate. */
     @Override
     public X509Certificate[] getAcceptedIssuers() {
-        return signatures.getAcceptedIssuers();
+        return verifier.anchors();
     }
 }

@@ -4,13 +4,12 @@
  */
 package dev.nightjar.server.security;
 
+import io.netty.util.NetUtil;
 import java.net.InetAddress;
-import java.security.cert.CertificateParsingException;
 import java.security.cert.X509Certificate;
-import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
 import javax.naming.InvalidNameException;
 import javax.naming.NamingException;
 import javax.naming.directory.Attribute;
@@ -24,11 +23,6 @@ import org.jspecify.annotations.Nullable;
 public final class CertificateNames {
     /** Under which a session keeps the name, so that it is read once for a connection and not for each call. */
     private static final String KNOWN = "nightjar.common-name";
-
-    /** Kinds of alternative names. */
-    private static final int HOST = 2;
-
-    private static final int ADDRESS = 7;
 
     private CertificateNames() {}
 
@@ -79,11 +73,13 @@ public final class CertificateNames {
         if (address != null) {
             return addresses(certificate).stream().anyMatch(listed -> address.equals(address(listed)));
         }
-        String asked = host.toLowerCase(Locale.ROOT);
+        String asked = (host.endsWith(".") ? host.substring(0, host.length() - 1) : host).toLowerCase(Locale.ROOT);
         String anyFirst = "*" + asked.substring(Math.max(0, asked.indexOf('.')));
         return hosts(certificate).stream()
                 .map(listed -> listed.toLowerCase(Locale.ROOT))
-                .anyMatch(listed -> listed.equals(asked) || (asked.indexOf('.') > 0 && listed.equals(anyFirst)));
+                .anyMatch(listed -> listed.equalsIgnoreCase(host)
+                        || listed.equals(asked)
+                        || (asked.indexOf('.') > 0 && listed.equals(anyFirst)));
     }
 
     private static @Nullable InetAddress address(String text) {
@@ -95,27 +91,22 @@ public final class CertificateNames {
     }
 
     static List<String> hosts(X509Certificate certificate) {
-        return alternatives(certificate, HOST);
+        return alternatives(certificate, GeneralName.DNS).map(GeneralName::text).toList();
     }
 
     static List<String> addresses(X509Certificate certificate) {
-        return alternatives(certificate, ADDRESS);
+        return alternatives(certificate, GeneralName.IP)
+                .map(GeneralName::value)
+                .filter(bytes -> bytes.length == 4 || bytes.length == 16)
+                .map(NetUtil::bytesToIpAddress)
+                .toList();
     }
 
-    private static List<String> alternatives(X509Certificate certificate, int kind) {
-        List<String> names = new ArrayList<>();
+    private static Stream<GeneralName> alternatives(X509Certificate certificate, int tag) {
         try {
-            Collection<List<?>> all = certificate.getSubjectAlternativeNames();
-            if (all != null) {
-                for (List<?> one : all) {
-                    if (one.getFirst().equals(kind)) {
-                        names.add(String.valueOf(one.get(1)));
-                    }
-                }
-            }
-        } catch (CertificateParsingException e) {
-            return List.of(); // a list that cannot be read names nobody
+            return GeneralName.alternativeNames(certificate).stream().filter(name -> name.tag() == tag);
+        } catch (IllegalArgumentException e) {
+            return Stream.empty(); // PathValidator refuses such a certificate
         }
-        return names;
     }
 }

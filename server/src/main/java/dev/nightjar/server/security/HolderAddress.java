@@ -26,11 +26,11 @@ final class HolderAddress {
      * @param literal the address as text
      */
     static @Nullable String problem(X509Certificate certificate, String literal) {
-        List<String> addresses = CertificateNames.addresses(certificate);
-        List<String> hosts = CertificateNames.hosts(certificate);
-        if ((addresses.isEmpty() && hosts.isEmpty()) || CertificateNames.isValidFor(certificate, literal)) {
+        if (isListed(certificate, literal)) {
             return null;
         }
+        List<String> addresses = CertificateNames.addresses(certificate);
+        List<String> hosts = CertificateNames.hosts(certificate);
         if (hosts.isEmpty()) {
             return "x509: certificate is valid for " + String.join(", ", addresses) + ", not " + literal;
         }
@@ -43,6 +43,13 @@ final class HolderAddress {
                 ? null
                 : "tls: \"" + literal + "\" does not match any of DNSNames "
                         + hosts.stream().collect(Collectors.joining("\" \"", "[\"", "\"]"));
+    }
+
+    /** Whether the certificate permits the address without a DNS lookup. Does not block. */
+    static boolean isListed(X509Certificate certificate, String literal) {
+        return (CertificateNames.addresses(certificate).isEmpty()
+                        && CertificateNames.hosts(certificate).isEmpty())
+                || CertificateNames.isValidFor(certificate, literal);
     }
 
     private static boolean leadsTo(String host, InetAddress address) {

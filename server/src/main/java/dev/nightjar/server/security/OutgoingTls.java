@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.security;
 
+import dev.nightjar.server.config.TlsConfig;
 import io.grpc.ChannelCredentials;
 import io.grpc.TlsChannelCredentials;
 import java.io.IOException;
@@ -11,12 +12,13 @@ import java.net.Socket;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.X509Certificate;
+import java.time.InstantSource;
 import java.util.List;
+import java.util.Set;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.TrustManager;
-import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedTrustManager;
 
 /** What a member shows to a discovery service, and whom it trusts there. */
@@ -24,10 +26,12 @@ public final class OutgoingTls {
     /** A key store wants one; this one never leaves the memory. */
     private static final char[] PASSWORD = "none".toCharArray();
 
-    private final KeyManager[] keys;
-    private final TrustManager[] trusted;
+    private static final TlsConfig.Clients ANY_NAME = new TlsConfig.Clients(false, "", "", List.of(), List.of(), false);
 
-    private OutgoingTls(KeyManager[] keys, TrustManager[] trusted) {
+    private final KeyManager[] keys;
+    private final TrustManager trusted;
+
+    private OutgoingTls(KeyManager[] keys, TrustManager trusted) {
         this.keys = keys;
         this.trusted = trusted;
     }
@@ -45,7 +49,7 @@ public final class OutgoingTls {
         try {
             return new OutgoingTls(
                     certificate.isEmpty() ? new KeyManager[0] : keys(certificate, key),
-                    trustsAnybody ? new TrustManager[] {new Anybody()} : trusted(authorities));
+                    trustsAnybody ? new Anybody() : trusted(authorities));
         } catch (IOException | GeneralSecurityException e) {
             throw new TlsFilesException("certificate or key cannot be used: " + e.getMessage(), e);
         }
@@ -53,10 +57,9 @@ public final class OutgoingTls {
 
     /** For gRPC's clients. */
     public ChannelCredentials credentials() {
-        return TlsChannelCredentials.newBuilder()
-                .keyManager(keys)
-                .trustManager(trusted)
-                .build();
+        var builder = TlsChannelCredentials.newBuilder().trustManager(trusted);
+        // The native provider fails on an empty list of key managers.
+        return (keys.length == 0 ? builder : builder.keyManager(keys)).build();
     }
 
     private static KeyManager[] keys(String certificate, String key)
@@ -70,19 +73,10 @@ public final class OutgoingTls {
         return factory.getKeyManagers();
     }
 
-    private static TrustManager[] trusted(String authorities)
-            throws TlsFilesException, IOException, GeneralSecurityException {
-        TrustManagerFactory factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-        if (authorities.isEmpty()) {
-            factory.init((KeyStore) null);
-        } else {
-            KeyStore store = emptyStore();
-            for (X509Certificate authority : TlsPem.certificates(authorities, TlsFiles.text(authorities))) {
-                store.setCertificateEntry("authority " + store.size(), authority);
-            }
-            factory.init(store);
-        }
-        return factory.getTrustManagers();
+    private static TrustManager trusted(String authorities) throws TlsFilesException, GeneralSecurityException {
+        List<X509Certificate> anchors =
+                authorities.isEmpty() ? List.of() : TlsPem.certificates(authorities, TlsFiles.text(authorities));
+        return new CertificateCheck(anchors, Set.of(), ANY_NAME, "", InstantSource.system());
     }
 
     private static KeyStore emptyStore() throws IOException, GeneralSecurityException {

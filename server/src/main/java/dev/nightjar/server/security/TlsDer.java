@@ -6,8 +6,11 @@ package dev.nightjar.server.security;
 
 import java.math.BigInteger;
 import java.nio.ByteBuffer;
+import java.security.cert.X509Certificate;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.List;
 
 /** The few pieces of ASN.1, in its encoding DER, that keys and certificates are made of here. Stateless. */
 final class TlsDer {
@@ -65,32 +68,53 @@ final class TlsDer {
 
     /** The curve that an elliptic key in its own form names: a sequence of version, key, and curve as part 0. */
     static byte[] curveOf(byte[] key) {
-        ByteBuffer in = contents(ByteBuffer.wrap(key));
-        while (in.hasRemaining()) {
-            boolean curve = (in.get(in.position()) & 0xff) == PART;
-            ByteBuffer value = contents(in);
-            if (curve) {
-                byte[] bytes = new byte[value.remaining()];
-                value.get(bytes);
-                return bytes;
-            }
-        }
-        throw new IllegalArgumentException("the key names no curve");
+        return new Element(SEQUENCE, key)
+                .firstChild().children().stream()
+                        .filter(element -> element.tag() == PART)
+                        .findFirst()
+                        .orElseThrow(() -> new IllegalArgumentException("the key names no curve"))
+                        .contents();
     }
 
-    /** Passes one value; returns what is in it. */
-    private static ByteBuffer contents(ByteBuffer in) {
-        in.get();
-        int length = in.get() & 0xff;
-        if (length > 0x80) {
-            int bytes = length - 0x80;
-            length = 0;
-            for (int i = 0; i < bytes; i++) {
-                length = (length << 8) | (in.get() & 0xff);
-            }
+    /** The elements of an extension that is a sequence; empty if the certificate does not have it. */
+    static List<Element> extension(X509Certificate certificate, String oid) {
+        byte[] wrapped = certificate.getExtensionValue(oid);
+        return wrapped == null
+                ? List.of()
+                : new Element(SEQUENCE, wrapped).firstChild().firstChild().children();
+    }
+
+    /** A parsed value. Its methods throw {@link IllegalArgumentException} if the contents are malformed. */
+    record Element(int tag, byte[] contents) {
+        Element firstChild() {
+            return read(ByteBuffer.wrap(contents));
         }
-        ByteBuffer value = in.slice(in.position(), length);
-        in.position(in.position() + length);
-        return value;
+
+        List<Element> children() {
+            List<Element> children = new ArrayList<>();
+            for (ByteBuffer in = ByteBuffer.wrap(contents); in.hasRemaining(); ) {
+                children.add(read(in));
+            }
+            return children;
+        }
+    }
+
+    private static Element read(ByteBuffer in) {
+        byte[] header = take(in, 2);
+        int length = header[1] & 0xff;
+        if (length >= 0x80) {
+            BigInteger longForm = new BigInteger(1, take(in, length - 0x80));
+            length = longForm.min(BigInteger.valueOf(Integer.MAX_VALUE)).intValue();
+        }
+        return new Element(header[0] & 0xff, take(in, length));
+    }
+
+    private static byte[] take(ByteBuffer in, int length) {
+        if (length > in.remaining()) {
+            throw new IllegalArgumentException("truncated DER value");
+        }
+        byte[] bytes = new byte[length];
+        in.get(bytes);
+        return bytes;
     }
 }

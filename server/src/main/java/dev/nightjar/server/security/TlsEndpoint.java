@@ -15,6 +15,7 @@ import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslHandler;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
+import java.time.InstantSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -60,8 +61,8 @@ public final class TlsEndpoint implements WireTls {
     /** Written with this object's lock, which is held while files are read: some milliseconds. */
     private volatile Current current;
 
-    private TlsEndpoint(TlsConfig config, Reading reading, Side side) throws TlsFilesException {
-        files = new TlsFiles(config);
+    private TlsEndpoint(TlsConfig config, Reading reading, Side side, InstantSource clock) throws TlsFilesException {
+        files = new TlsFiles(config, clock);
         this.reading = reading;
         asksForNames = config.clients().fromTheirAddress();
         this.side = side;
@@ -75,7 +76,11 @@ public final class TlsEndpoint implements WireTls {
      * @throws TlsFilesException if they cannot be used
      */
     public static TlsEndpoint open(TlsConfig config, Side side) throws TlsFilesException {
-        return new TlsEndpoint(config, TlsFiles::read, side);
+        return open(config, side, InstantSource.system());
+    }
+
+    static TlsEndpoint open(TlsConfig config, Side side, InstantSource clock) throws TlsFilesException {
+        return new TlsEndpoint(config, TlsFiles::read, side, clock);
     }
 
     /**
@@ -84,7 +89,11 @@ public final class TlsEndpoint implements WireTls {
      * @throws TlsFilesException if the files cannot be used
      */
     public static TlsEndpoint openForCalls(ServerConfig.Links links) throws TlsFilesException {
-        return new TlsEndpoint(links.tls(), files -> files.readForCalls(links.serverName(), WireTls.alpn()), Side.PEER);
+        return new TlsEndpoint(
+                links.tls(),
+                files -> files.readForCalls(links.serverName(), WireTls.alpn()),
+                Side.PEER,
+                InstantSource.system());
     }
 
     /** The same for those on which it reads their pages, over HTTP/1.1. */
@@ -92,7 +101,8 @@ public final class TlsEndpoint implements WireTls {
         return new TlsEndpoint(
                 links.tls(),
                 files -> files.readForCalls(links.serverName(), ApplicationProtocolConfig.DISABLED),
-                Side.PEER);
+                Side.PEER,
+                InstantSource.system());
     }
 
     @Override

@@ -27,6 +27,7 @@ import java.security.cert.CertificateFactory;
 import java.security.cert.X509CRL;
 import java.security.cert.X509CRLEntry;
 import java.security.cert.X509Certificate;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -35,16 +36,18 @@ import java.util.stream.Stream;
 
 /** Makes a TLS context of the files that a configuration names. Any thread. */
 final class TlsFiles {
-    /** For how long a client may come back without showing its certificate again, which may have expired meanwhile. */
+    /** How long a session can be resumed. */
     private static final int SESSION_SECONDS = 60;
 
     private static final List<String> SUITES_OF_TLS13 =
             List.of("TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256");
 
     private final TlsConfig config;
+    private final InstantSource clock;
     private final List<Path> files;
 
-    TlsFiles(TlsConfig config) {
+    TlsFiles(TlsConfig config, InstantSource clock) {
+        this.clock = clock;
         this.config = config;
         files = Stream.of(
                         config.certFile(),
@@ -182,7 +185,11 @@ final class TlsFiles {
             throws TlsFilesException, GeneralSecurityException {
         TlsConfig.Clients clients = config.clients();
         return new CertificateCheck(
-                authorities, clients.crlFile().isEmpty() ? Set.of() : revoked(clients.crlFile()), clients, serverName);
+                authorities,
+                clients.crlFile().isEmpty() ? Set.of() : revoked(clients.crlFile()),
+                clients,
+                serverName,
+                clock);
     }
 
     private static Set<BigInteger> revoked(String file) throws TlsFilesException {

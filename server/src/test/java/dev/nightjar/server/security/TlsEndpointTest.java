@@ -14,7 +14,9 @@ import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.wire.Encryption;
 import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.PageClient;
 import dev.nightjar.wire.WireServer;
+import io.netty.handler.ssl.SslContext;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
@@ -25,6 +27,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
@@ -37,12 +40,18 @@ import java.util.stream.Collectors;
 import javax.net.ssl.SNIHostName;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
+import javax.net.ssl.SSLSocketFactory;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.KeyValuePair;
 
@@ -71,6 +80,7 @@ final class TlsEndpointTest {
     };
 
     private X509Bundle authority;
+    private volatile Duration clockOffset = Duration.ZERO;
     private @Nullable WireServer server;
 
     TlsEndpointTest() throws Exception {
@@ -109,9 +119,14 @@ final class TlsEndpointTest {
         if (!flags.containsKey("cert-file")) {
             writeCertificate(Certificates.server(authority));
         }
+        serve(config());
+    }
+
+    private void serve(TlsConfig config) throws Exception {
         server = WireServer.builder(loops)
                 .listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), Encryption.REQUIRED)
-                .tls(TlsEndpoint.open(config(), TlsEndpoint.Side.CLIENT))
+                .tls(TlsEndpoint.open(
+                        config, TlsEndpoint.Side.CLIENT, () -> Instant.now().plus(clockOffset)))
                 .http(exchange -> exchange.respond(
                         200,
                         "text/plain",
@@ -196,6 +211,87 @@ final class TlsEndpointTest {
                     .createSocket("localhost", address().getPort());
             assertThat(talk(socket, protocol)).isEqualTo("alice");
         }
+    }
+
+    @Test
+    void an_intermediate_that_is_limited_to_servers_cannot_issue_client_certificates() throws Exception {
+        flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        serve();
+        X509Bundle limited = intermediate().addExtendedKeyUsageServerAuth().buildIssuedBy(authority);
+        assertRefused(Certificates.client(limited, "root"), "x509: certificate specifies an incompatible key usage");
+    }
+
+    /** An Ed25519 authority selects the JDK provider. */
+    @ParameterizedTest
+    @CsvSource({"ecp256, TLSv1.2", "ecp256, TLSv1.3", "ed25519, TLSv1.2", "ed25519, TLSv1.3"})
+    void a_session_cannot_be_resumed_after_its_authority_has_expired(CertificateBuilder.Algorithm key, String protocol)
+            throws Exception {
+        X509Bundle expiring = intermediate()
+                .subject("CN=expiring")
+                .algorithm(key)
+                .notAfter(Instant.now().plus(Duration.ofHours(1)))
+                .buildSelfSigned();
+        flags.put("trusted-ca-file", file("ca.pem", expiring.getCertificatePEM()));
+        serve();
+        X509Bundle alice = Certificates.client(intermediate().buildIssuedBy(expiring), "alice");
+        SSLSocketFactory sockets =
+                Certificates.context(authority.getCertificate(), alice).getSocketFactory();
+        int port = address().getPort();
+        for (int i = 0; i < 3; i++) {
+            assertThat(talk((SSLSocket) sockets.createSocket("localhost", port), protocol))
+                    .isEqualTo("alice");
+        }
+        clockOffset = Duration.ofHours(2);
+        assertThatThrownBy(() -> talk((SSLSocket) sockets.createSocket("localhost", port), protocol))
+                .isInstanceOf(IOException.class);
+        assertThat(log.poll(60, TimeUnit.SECONDS)).contains("x509: certificate has expired or is not yet valid");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"127.0.0.1", "localhost"})
+    @EnabledOnOs(OS.LINUX) // where 127.0.0.2 is a local address
+    void a_member_resumes_its_session_only_from_the_address_of_its_certificate(String name) throws Exception {
+        X509Bundle own = Certificates.server(authority);
+        flags.put("peer-key-file", file("key.pem", own.getPrivateKeyPEM()));
+        flags.put("peer-cert-file", file("cert.pem", own.getCertificatePathPEM()));
+        flags.put("peer-trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        serve(ServerConfig.of(flags).peer().tls());
+        SSLSocketFactory sockets = Certificates.context(authority.getCertificate(), Certificates.of(authority, name))
+                .getSocketFactory();
+        int port = address().getPort();
+        for (int i = 0; i < 3; i++) {
+            assertThat(talk((SSLSocket) sockets.createSocket("127.0.0.1", port), "TLSv1.3"))
+                    .isEqualTo(name);
+        }
+        var elsewhere = (SSLSocket) sockets.createSocket("127.0.0.1", port, InetAddress.ofLiteral("127.0.0.2"), 0);
+        assertThatThrownBy(() -> talk(elsewhere, "TLSv1.3")).isInstanceOf(IOException.class);
+        assertThat(log.poll(60, TimeUnit.SECONDS)).contains("127.0.0.2");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"ecp256, TLS1.2", "ecp256, TLS1.3", "ed25519, TLS1.2", "ed25519, TLS1.3"})
+    void a_member_reconnects_to_one_whose_chain_has_an_intermediate(CertificateBuilder.Algorithm key, String version)
+            throws Exception {
+        authority = Certificates.authority("ca", key);
+        X509Bundle own = Certificates.server(intermediate().buildIssuedBy(authority));
+        flags.put("peer-key-file", file("key.pem", own.getPrivateKeyPEM()));
+        flags.put("peer-cert-file", file("cert.pem", own.getCertificatePathPEM()));
+        flags.put("peer-trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        flags.put("tls-max-version", version);
+        ServerConfig config = ServerConfig.of(flags);
+        serve(config.peer().tls());
+        SslContext tls = TlsEndpoint.openForPages(config.peer().links()).context();
+        PageClient client = new PageClient(loops, Runnable::run, 1024);
+        for (int i = 0; i < 4; i++) {
+            assertThat(client.get(address(), tls, "/").get().body()).isEqualTo("server");
+        }
+    }
+
+    private static CertificateBuilder intermediate() {
+        return new CertificateBuilder()
+                .subject("CN=intermediate")
+                .setIsCertificateAuthority(true)
+                .ecp256();
     }
 
     @Test

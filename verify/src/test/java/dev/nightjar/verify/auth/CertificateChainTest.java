@@ -1,0 +1,322 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.auth;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.ctl.Ctl;
+import dev.nightjar.ctl.command.Console;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.security.OutgoingTls;
+import dev.nightjar.server.security.TlsEndpoint;
+import dev.nightjar.verify.auth.ChainTable.Row;
+import dev.nightjar.verify.driver.CertificateFiles;
+import dev.nightjar.verify.driver.Peers;
+import dev.nightjar.verify.driver.Ports;
+import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ServerUnderTest;
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.PageClient;
+import io.grpc.ChannelCredentials;
+import io.grpc.Grpc;
+import io.grpc.ManagedChannel;
+import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
+import io.netty.pkitesting.CertificateBuilder;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.SocketException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.Principal;
+import java.security.PrivateKey;
+import java.security.cert.X509Certificate;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLSocket;
+import javax.net.ssl.X509KeyManager;
+import org.bouncycastle.asn1.x500.X500Name;
+import org.bouncycastle.asn1.x509.GeneralName;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Runs {@link ChainTable} against everything that verifies certificates, and against etcd to prove the table. */
+class CertificateChainTest {
+    private static final int TIMEOUT_MILLIS = 60_000;
+    private static final List<Row> CLIENT_CHAINS = ChainTable.ofClients();
+    private static final List<Row> SERVER_CHAINS = ChainTable.ofServers();
+
+    @TempDir
+    Path directory = Path.of("");
+
+    static Stream<Arguments> servers() {
+        return ServerKind.selected().stream()
+                .flatMap(kind -> kind.isEtcd()
+                        ? Stream.of(Arguments.of(kind, false))
+                        : Stream.of(Arguments.of(kind, false), Arguments.of(kind, true)));
+    }
+
+    @ParameterizedTest(name = "{0}, JDK provider: {1}")
+    @MethodSource("servers")
+    void client_and_peer_ports(ServerKind kind, boolean jdkProvider) throws Exception {
+        CertificateFiles own = new CertificateFiles(directory);
+        Path trusted = trustFile(CLIENT_CHAINS);
+        int peerPort = Ports.free();
+        String peerUrl = "https://127.0.0.1:" + peerPort;
+        List<String> flags = new ArrayList<>(List.of(
+                "-Dio.netty.handler.ssl.noOpenSsl=" + jdkProvider,
+                "--listen-peer-urls=" + peerUrl,
+                "--initial-advertise-peer-urls=" + peerUrl,
+                "--initial-cluster=verify=" + peerUrl));
+        for (String prefix : List.of("--", "--peer-")) {
+            flags.add(prefix + "cert-file=" + own.certificate("server"));
+            flags.add(prefix + "key-file=" + own.key("server"));
+            flags.add(prefix + "trusted-ca-file=" + trusted);
+            flags.add(prefix + "client-cert-auth");
+        }
+        try (ServerUnderTest server = kind.on(directory, flags)) {
+            server.start();
+            assertVerdicts(CLIENT_CHAINS, row -> isServed(row, server.clientPort(), "TLSv1.3"));
+            assertVerdicts(CLIENT_CHAINS, row -> isServed(row, peerPort, "TLSv1.2"));
+        }
+    }
+
+    /** An Ed25519 key in the trust file selects the JDK provider. */
+    @ParameterizedTest(name = "JDK provider: {0}")
+    @ValueSource(booleans = {false, true})
+    void connections_to_peers(boolean jdkProvider) throws Exception {
+        Path trusted = trustFile(SERVER_CHAINS);
+        if (jdkProvider) {
+            String ed25519 = new CertificateBuilder()
+                    .subject("CN=ed25519")
+                    .setIsCertificateAuthority(true)
+                    .algorithm(CertificateBuilder.Algorithm.ed25519)
+                    .buildSelfSigned()
+                    .getCertificatePEM();
+            Files.writeString(trusted, Files.readString(trusted) + ed25519);
+        }
+        ServerConfig config = ServerConfig.of(Map.of("peer-trusted-ca-file", trusted.toString()));
+        SslContext tls = TlsEndpoint.openForPages(config.peer().links()).context();
+        try (EventLoops loops = EventLoops.create(1)) {
+            PageClient client = new PageClient(loops, Runnable::run, 1024);
+            assertClient(SERVER_CHAINS, port -> {
+                var page = client.get(InetSocketAddress.createUnresolved("127.0.0.1", port), tls, "/version");
+                return () -> page.cancel(false);
+            });
+        }
+    }
+
+    @Test
+    void connections_to_a_discovery_service() throws Exception {
+        ChannelCredentials credentials = OutgoingTls.open(
+                        "", "", trustFile(SERVER_CHAINS).toString(), false)
+                .credentials();
+        assertClient(SERVER_CHAINS, port -> connect("127.0.0.1", port, credentials));
+    }
+
+    @Test
+    void a_server_certificate_must_list_the_host_that_was_called() throws Exception {
+        TestCertificate root = TestCertificate.ca().selfSigned();
+        TestCertificate listed = TestCertificate.leaf()
+                .names(new GeneralName(GeneralName.dNSName, "LocalHost"))
+                .issuedBy(root);
+        TestCertificate commonNameOnly =
+                TestCertificate.leaf().subject(new X500Name("CN=localhost")).issuedBy(root);
+        List<Row> rows = List.of(
+                new Row("listed", true, List.of(root), List.of(listed)),
+                new Row("common name only", false, List.of(), List.of(commonNameOnly)));
+        ChannelCredentials credentials =
+                OutgoingTls.open("", "", trustFile(rows).toString(), false).credentials();
+        assertClient(rows, port -> connect("localhost", port, credentials));
+    }
+
+    private static AutoCloseable connect(String host, int port, ChannelCredentials credentials) {
+        ManagedChannel channel =
+                Grpc.newChannelBuilderForAddress(host, port, credentials).build();
+        var _ = channel.getState(true);
+        return channel::shutdownNow;
+    }
+
+    static List<ServerKind> kinds() {
+        return ServerKind.selected();
+    }
+
+    @ParameterizedTest
+    @MethodSource("kinds")
+    void command_line_client(ServerKind kind) throws Exception {
+        List<Row> rows = kind.isEtcd() ? SERVER_CHAINS : ChainTable.ofServersForCtl();
+        Path trusted = trustFile(rows);
+        assertClient(rows, port -> {
+            List<String> arguments = List.of(
+                    "--endpoints=https://127.0.0.1:" + port,
+                    "--cacert=" + trusted,
+                    "--command-timeout=60s",
+                    "get",
+                    "a");
+            return kind.isEtcd() ? startEtcdctl(arguments) : startCtl(arguments);
+        });
+    }
+
+    private static AutoCloseable startEtcdctl(List<String> arguments) throws IOException {
+        List<String> command = new ArrayList<>(arguments);
+        command.addFirst(Peers.etcdctl().toString());
+        Process process = new ProcessBuilder(command).start();
+        return () -> process.destroyForcibly().waitFor();
+    }
+
+    private static AutoCloseable startCtl(List<String> arguments) {
+        var discard = new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);
+        var console = new Console(
+                Map.of(),
+                InputStream.nullInputStream(),
+                discard,
+                discard,
+                System::nanoTime,
+                _ -> {},
+                () -> null,
+                _ -> {});
+        Thread thread = Thread.ofPlatform().start(() -> Ctl.run(arguments.toArray(String[]::new), console));
+        return () -> {
+            thread.interrupt();
+            thread.join();
+        };
+    }
+
+    @FunctionalInterface
+    private interface Verdict {
+        boolean accepts(Row row) throws Exception;
+    }
+
+    @FunctionalInterface
+    private interface Client {
+        /** Starts to connect and returns what stops the client. */
+        AutoCloseable connect(int port) throws Exception;
+    }
+
+    private static void assertVerdicts(List<Row> rows, Verdict verdict) throws Exception {
+        List<String> wrong = new ArrayList<>();
+        for (Row row : rows) {
+            if (verdict.accepts(row) != row.accepted()) {
+                wrong.add((row.accepted() ? "refused " : "accepted ") + row.name());
+            }
+        }
+        assertThat(wrong).isEmpty();
+    }
+
+    private static boolean isServed(Row row, int port, String protocol) throws Exception {
+        try (var socket = (SSLSocket) presenting(row).getSocketFactory().createSocket("127.0.0.1", port)) {
+            socket.setSoTimeout(TIMEOUT_MILLIS);
+            socket.setTcpNoDelay(true);
+            socket.setEnabledProtocols(new String[] {protocol});
+            try {
+                socket.getOutputStream()
+                        .write("GET /version HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+                return socket.getInputStream().read() == 'H';
+            } catch (SSLException | SocketException refused) {
+                return false;
+            }
+        }
+    }
+
+    /** A TLS 1.3 server completes its handshake only after the client has accepted the chain. */
+    private static void assertClient(List<Row> rows, Client client) throws Exception {
+        assertVerdicts(rows, row -> {
+            try (ServerSocket listener = presenting(row)
+                    .getServerSocketFactory()
+                    .createServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+                listener.setSoTimeout(TIMEOUT_MILLIS);
+                try (var _ = client.connect(listener.getLocalPort());
+                        var socket = (SSLSocket) listener.accept()) {
+                    socket.setSoTimeout(TIMEOUT_MILLIS);
+                    socket.setTcpNoDelay(true);
+                    socket.setEnabledProtocols(new String[] {"TLSv1.3"});
+                    socket.setHandshakeApplicationProtocolSelector((_, offered) -> offered.getFirst());
+                    try {
+                        socket.startHandshake();
+                        return true;
+                    } catch (SSLException | SocketException refused) {
+                        return false;
+                    }
+                }
+            }
+        });
+    }
+
+    private Path trustFile(List<Row> rows) throws IOException, GeneralSecurityException {
+        StringBuilder pem = new StringBuilder();
+        for (Row row : rows) {
+            for (TestCertificate anchor : row.trusted()) {
+                pem.append("-----BEGIN CERTIFICATE-----\n")
+                        .append(Base64.getMimeEncoder()
+                                .encodeToString(anchor.certificate().getEncoded()))
+                        .append("\n-----END CERTIFICATE-----\n");
+            }
+        }
+        return Files.writeString(directory.resolve("trusted.pem"), pem);
+    }
+
+    private static SSLContext presenting(Row row) throws GeneralSecurityException {
+        SSLContext context = SSLContext.getInstance("TLS");
+        context.init(
+                new KeyManager[] {new FixedChain(row.presented())},
+                InsecureTrustManagerFactory.INSTANCE.getTrustManagers(),
+                null);
+        return context;
+    }
+
+    /** Presents a chain as it is; a key store would refuse a broken one. */
+    private record FixedChain(List<TestCertificate> chain) implements X509KeyManager {
+        private static final String ALIAS = "EC";
+
+        @Override
+        public String chooseClientAlias(String[] keyTypes, Principal[] issuers, Socket socket) {
+            return ALIAS;
+        }
+
+        @Override
+        public @Nullable String chooseServerAlias(String keyType, Principal[] issuers, Socket socket) {
+            return keyType.equals(ALIAS) ? ALIAS : null;
+        }
+
+        @Override
+        public String[] getClientAliases(String keyType, Principal[] issuers) {
+            return new String[] {ALIAS};
+        }
+
+        @Override
+        public String[] getServerAliases(String keyType, Principal[] issuers) {
+            return new String[] {ALIAS};
+        }
+
+        @Override
+        public X509Certificate[] getCertificateChain(String alias) {
+            return chain.stream().map(TestCertificate::certificate).toArray(X509Certificate[]::new);
+        }
+
+        @Override
+        public PrivateKey getPrivateKey(String alias) {
+            return chain.getFirst().keys().getPrivate();
+        }
+    }
+}
