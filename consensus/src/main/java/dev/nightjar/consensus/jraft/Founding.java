@@ -15,6 +15,7 @@ import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.log.DiskFiles;
 import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.consensus.log.LogOptions;
+import dev.nightjar.consensus.log.OwnerOnlyFiles;
 import dev.nightjar.consensus.log.SegmentedLog;
 import dev.nightjar.consensus.log.StateFile;
 import java.io.IOException;
@@ -35,7 +36,7 @@ final class Founding {
     static void found(ConsensusConfig config, ConsensusEngine.Founder founder) throws IOException {
         Path directory = config.snapshotDirectory();
         Path snapshot = directory.resolve(Snapshot.JRAFT_SNAPSHOT_PREFIX + ConsensusEngine.FOUNDED_INDEX);
-        Files.createDirectories(snapshot);
+        OwnerOnlyFiles.createDirectories(snapshot);
         founder.save(snapshot);
         LocalSnapshotMetaTable table = new LocalSnapshotMetaTable(new RaftOptions());
         SnapshotMeta.Builder meta = SnapshotMeta.newBuilder()
@@ -54,6 +55,7 @@ final class Founding {
                 }
             }
         }
+        OwnerOnlySnapshotWriter.prepareMetadata(snapshot);
         if (!table.saveToFile(
                 snapshot.resolve(Snapshot.JRAFT_SNAPSHOT_META_FILE).toString())) {
             throw new IOException("cannot write the list of the snapshot's files in " + snapshot);

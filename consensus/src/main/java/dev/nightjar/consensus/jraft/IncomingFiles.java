@@ -4,6 +4,7 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import dev.nightjar.consensus.log.OwnerOnlyFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -61,7 +62,7 @@ final class IncomingFiles {
      * @throws IOException also if the disk has no room for them
      */
     long expect(List<Wanted> files) throws IOException {
-        Files.createDirectories(directory);
+        OwnerOnlyFiles.createDirectories(directory);
         Set<Path> kept = new HashSet<>();
         long missing = 0;
         for (Wanted file : files) {
@@ -84,7 +85,8 @@ final class IncomingFiles {
             return complete(file);
         }
         long offset = arrivedBytes(file);
-        try (FileChannel out = FileChannel.open(partial(file), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+        try (FileChannel out =
+                OwnerOnlyFiles.open(partial(file), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
             while (offset < file.bytes) {
                 ByteBuffer piece = source.read(file.name, offset);
                 if (!piece.hasRemaining() || piece.remaining() > file.bytes - offset) {

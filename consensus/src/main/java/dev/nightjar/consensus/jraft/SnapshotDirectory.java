@@ -6,6 +6,7 @@ package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.error.RaftError;
+import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.option.SnapshotCopierOptions;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotCopier;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
@@ -16,10 +17,13 @@ import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.ProposalFailure;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.Transport;
+import dev.nightjar.consensus.log.OwnerOnlyFiles;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +37,11 @@ import org.jspecify.annotations.Nullable;
  * </ul>
  */
 final class SnapshotDirectory extends LocalSnapshotStorage {
+    /** JRaft's name for the unfinished snapshot, which it deletes at start. */
+    private static final String TEMPORARY = "temp";
+
     private final String path;
+    private final RaftOptions raftOptions;
     private final Transport transport;
     private final IncomingFiles incoming;
     private final StateMachine stateMachine;
@@ -45,6 +53,7 @@ final class SnapshotDirectory extends LocalSnapshotStorage {
         super(options.getSnapshotUri(), null, options.getRaftOptions());
         this.stateMachine = stateMachine;
         path = options.getSnapshotUri();
+        raftOptions = options.getRaftOptions();
         transport = options.transport();
         incoming = new IncomingFiles(Path.of(path), options.getRaftOptions().isSync());
     }
@@ -62,11 +71,11 @@ final class SnapshotDirectory extends LocalSnapshotStorage {
 
     private SnapshotWriter begin() throws IOException {
         Utils.closeQuietly(fetched.getAndSet(null));
-        SnapshotWriter writer = super.create();
-        if (writer == null) {
-            throw new IOException("cannot write to " + path);
+        try {
+            return OwnerOnlySnapshotWriter.begin(Path.of(path, TEMPORARY), this, raftOptions);
+        } catch (IOException | UncheckedIOException e) {
+            throw new IOException("cannot write to " + path + ": " + e.getMessage(), e);
         }
-        return writer;
     }
 
     @Override
@@ -86,7 +95,7 @@ final class SnapshotDirectory extends LocalSnapshotStorage {
             writer.setError(RaftError.ECANCELED, "not complete"); // which makes it go away when it is closed
             for (Map.Entry<String, Path> file : files.entrySet()) {
                 Path link = Path.of(writer.getPath(), file.getKey());
-                Files.createDirectories(link.getParent());
+                OwnerOnlyFiles.createDirectories(Objects.requireNonNull(link.getParent()));
                 Files.createLink(link, file.getValue());
             }
             check(Path.of(writer.getPath()));

@@ -44,7 +44,7 @@ final class DiskFile implements LogFile {
     static DiskFile create(Path path, Predicate<IOException> room) throws IOException {
         return new DiskFile(
                 path,
-                FileChannel.open(
+                OwnerOnlyFiles.open(
                         path,
                         StandardOpenOption.CREATE,
                         StandardOpenOption.TRUNCATE_EXISTING,

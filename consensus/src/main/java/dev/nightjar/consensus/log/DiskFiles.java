@@ -37,7 +37,7 @@ public final class DiskFiles implements LogFiles {
      */
     public static DiskFiles at(Path directory, Predicate<IOException> room) throws IOException {
         if (!Files.isDirectory(directory)) {
-            Files.createDirectories(directory);
+            OwnerOnlyFiles.createDirectories(directory);
             Path parent = directory.toAbsolutePath().getParent();
             if (parent != null) {
                 syncDirectory(parent);

@@ -51,7 +51,7 @@ final class RealFileSystem implements FileSystem {
 
     @Override
     public void createDirectories(Path directory) throws IOException {
-        Files.createDirectories(directory);
+        OwnerOnlyFiles.createDirectories(directory);
     }
 
     @Override
@@ -73,7 +73,7 @@ final class RealFileSystem implements FileSystem {
         return new RealFile(
                 path,
                 create
-                        ? FileChannel.open(
+                        ? OwnerOnlyFiles.open(
                                 path, StandardOpenOption.READ, StandardOpenOption.WRITE, StandardOpenOption.CREATE_NEW)
                         : FileChannel.open(path, StandardOpenOption.READ, StandardOpenOption.WRITE));
     }
@@ -107,7 +107,7 @@ final class RealFileSystem implements FileSystem {
 
     @Override
     public Lock lock(Path path) throws IOException {
-        FileChannel channel = FileChannel.open(path, StandardOpenOption.WRITE, StandardOpenOption.CREATE);
+        FileChannel channel = OwnerOnlyFiles.open(path, StandardOpenOption.WRITE, StandardOpenOption.CREATE);
         FileLock lock = null;
         try {
             lock = tryLock(channel);

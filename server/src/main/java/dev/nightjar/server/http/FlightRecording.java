@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.http;
 
+import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -56,6 +57,16 @@ final class FlightRecording {
         ALL_OF.forEach(begun.recording::enable);
         begun.recording.setMaxSize(MOST_BYTES);
         begun.recording.start();
+        try {
+            // The JVM creates the directory of running recordings with the process's umask.
+            String repository = System.getProperty("jdk.jfr.repository");
+            if (repository != null) {
+                OwnerOnlyFiles.restrict(Path.of(repository));
+            }
+        } catch (IOException e) {
+            begun.recording.close();
+            throw new UncheckedIOException(e);
+        }
         return begun;
     }
 

@@ -5,6 +5,7 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -15,7 +16,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
@@ -89,7 +89,7 @@ final class DataDirectory implements AutoCloseable {
             create(root);
             refuseForeign(root, names(root));
             FileChannel lockFile =
-                    FileChannel.open(root.resolve(LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+                    OwnerOnlyFiles.open(root.resolve(LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
             try {
                 return open(root, whenFresh, lockFile);
             } catch (IOException | UnusableFilesException e) {
@@ -104,8 +104,7 @@ final class DataDirectory implements AutoCloseable {
     /** Makes the directory, for its owner only, if there is none. */
     static void create(Path root) throws IOException {
         if (!Files.exists(root)) {
-            Files.createDirectories(
-                    root, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+            OwnerOnlyFiles.createDirectories(root);
         }
     }
 
@@ -119,7 +118,48 @@ final class DataDirectory implements AutoCloseable {
             writeFormat(root, whenFresh);
         }
         warnOfStrangers(root, names(root));
-        return new DataDirectory(root, readFormat(root), lockFile, lock);
+        Identity identity = readFormat(root);
+        restrictExisting(root);
+        return new DataDirectory(root, identity, lockFile, lock);
+    }
+
+    /**
+     * Makes files owner-only that an earlier version, or a copy, left accessible to others. The data directory and the
+     * target of a link, such as {@code --wal-dir}, belong to the operator and keep their modes.
+     */
+    private static void restrictExisting(Path root) {
+        IOException failure = null;
+        for (String name : OWN_NAMES) {
+            Path entry = root.resolve(name);
+            try {
+                if (Files.exists(entry)) {
+                    restrictTree(entry);
+                }
+            } catch (IOException e) {
+                failure = e;
+            }
+        }
+        if (failure != null) {
+            LOG.atWarn()
+                    .addKeyValue("data-dir", root)
+                    .addKeyValue("error", failure.toString())
+                    .log("cannot make data files owner-only");
+        }
+    }
+
+    private static void restrictTree(Path path) throws IOException {
+        if (path.endsWith(FILE_SYSTEMS_OWN)) {
+            return;
+        }
+        OwnerOnlyFiles.restrict(path);
+        if (Files.isDirectory(path)) {
+            for (String name : names(path)) {
+                Path child = path.resolve(name);
+                if (!Files.isSymbolicLink(child)) {
+                    restrictTree(child);
+                }
+            }
+        }
     }
 
     static @Nullable FileLock tryLock(FileChannel file) throws IOException {
@@ -162,7 +202,7 @@ final class DataDirectory implements AutoCloseable {
         String text = "nightjar 1\ncluster " + Long.toHexString(identity.clusterId()) + "\nmember "
                 + identity.memberId() + "\n";
         Path temporary = root.resolve(FORMAT_TEMPORARY);
-        try (FileChannel channel = FileChannel.open(
+        try (FileChannel channel = OwnerOnlyFiles.open(
                 temporary, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
             ByteBuffer bytes = StandardCharsets.US_ASCII.encode(text);
             while (bytes.hasRemaining()) {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
@@ -235,7 +236,7 @@ final class DiskReserve implements AutoCloseable {
         if (held >= target) {
             return;
         }
-        try (FileChannel channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        try (FileChannel channel = OwnerOnlyFiles.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
                 Arena memory = Arena.ofConfined()) {
             ByteBuffer piece = memory.allocate(STEP_BYTES).asByteBuffer();
             // Noise, as file systems that compress keep no room for zeros.

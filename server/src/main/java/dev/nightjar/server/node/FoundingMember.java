@@ -5,6 +5,7 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -38,7 +39,7 @@ public final class FoundingMember {
             throws UnusableFilesException {
         try {
             DataDirectory.create(root);
-            try (FileChannel lockFile = FileChannel.open(
+            try (FileChannel lockFile = OwnerOnlyFiles.open(
                     root.resolve(DataDirectory.LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
                 if (DataDirectory.tryLock(lockFile) == null) {
                     throw new UnusableFilesException("the data directory " + root + " is used by another process");
@@ -64,7 +65,7 @@ public final class FoundingMember {
         Path mark = root.resolve(DataDirectory.FOUNDING);
         if (!names.contains(DataDirectory.FOUNDING)) {
             DataDirectory.refuseForeign(root, names);
-            Files.createFile(mark);
+            OwnerOnlyFiles.createFile(mark);
             DataDirectory.sync(root);
             return;
         }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -35,7 +36,7 @@ final class LogLink {
             throw new UnusableFilesException("the log of this member is in "
                     + (Files.isSymbolicLink(wal) ? Files.readSymbolicLink(wal) : wal) + ", not in " + target);
         }
-        Files.createDirectories(target);
+        OwnerOnlyFiles.createDirectories(target);
         Set<String> names = DataDirectory.names(target);
         names.remove(DataDirectory.FILE_SYSTEMS_OWN);
         if (!names.isEmpty()) {

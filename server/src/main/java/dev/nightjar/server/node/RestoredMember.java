@@ -6,6 +6,7 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.core.backup.StoreRestore;
+import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -59,7 +60,7 @@ public final class RestoredMember {
         DataDirectory.create(root);
         boolean linked = false;
         boolean unfinished = false;
-        try (FileChannel lockFile = FileChannel.open(
+        try (FileChannel lockFile = OwnerOnlyFiles.open(
                 root.resolve(DataDirectory.LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
             if (DataDirectory.tryLock(lockFile) == null) {
                 throw new UnusableFilesException("the data directory " + root + " is used by another process");

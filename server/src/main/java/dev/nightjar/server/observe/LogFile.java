@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.observe;
 
+import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.io.FileOutputStream;
 import java.io.FilterOutputStream;
 import java.io.IOException;
@@ -11,6 +12,7 @@ import java.io.OutputStream;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 
 /**
  * A file to which lines are added, perhaps by other processes, too. Of a line that fails, as on a full disk, nothing
@@ -20,13 +22,22 @@ final class LogFile extends FilterOutputStream {
     private final Path path;
 
     LogFile(Path path) throws IOException {
-        this(path, new FileOutputStream(path.toFile(), true));
+        this(path, append(path));
     }
 
     /** @param stream adds to the file */
     LogFile(Path path, OutputStream stream) {
         super(stream);
         this.path = path;
+    }
+
+    /** A new file is owner-only; an existing one keeps its mode. */
+    private static OutputStream append(Path path) throws IOException {
+        if (!Files.exists(path)) {
+            OwnerOnlyFiles.open(path, StandardOpenOption.CREATE, StandardOpenOption.WRITE)
+                    .close();
+        }
+        return new FileOutputStream(path.toFile(), true);
     }
 
     @Override

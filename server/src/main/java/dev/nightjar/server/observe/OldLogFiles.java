@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.observe;
 
+import dev.nightjar.core.storage.OwnerOnlyFiles;
 import dev.nightjar.server.config.ServerConfig;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -117,6 +118,8 @@ final class OldLogFiles {
 
     private static void compress(Path file) throws IOException {
         Path unfinished = file.resolveSibling(file.getFileName() + UNFINISHED);
+        Files.deleteIfExists(unfinished);
+        OwnerOnlyFiles.createFile(unfinished);
         try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(unfinished))) {
             var _ = Files.copy(file, out);
         }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.observe;
 
+import dev.nightjar.core.storage.OwnerOnlyFiles;
 import dev.nightjar.server.config.ServerConfig;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -37,7 +38,7 @@ final class RotatedFile extends OutputStream {
         this.housekeeper = housekeeper;
         Path folder = path.toAbsolutePath().getParent();
         if (folder != null) {
-            var _ = Files.createDirectories(folder);
+            OwnerOnlyFiles.createDirectories(folder);
         }
         this.stream = new LogFile(path);
         this.bytes = Files.size(path);

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.security;
 
+import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.net.InetAddress;
@@ -11,7 +12,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
@@ -44,9 +44,6 @@ public final class CertificateMaker {
     /** For signatures alone: the last seven of eight bits are not used. */
     private static final byte[] SIGNS = {7, (byte) 0x80};
 
-    private static final int HOST = 0x82;
-    private static final int ADDRESS = 0x87;
-
     /** The first year that the shorter form of times cannot tell. */
     private static final int LONG_YEAR = 2050;
 
@@ -76,8 +73,7 @@ public final class CertificateMaker {
             KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
             generator.initialize(new ECGenParameterSpec("secp256r1"));
             KeyPair keys = generator.generateKeyPair();
-            Files.createDirectories(
-                    directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+            OwnerOnlyFiles.createDirectories(directory);
             write(pair.key(), TlsPem.encode("PRIVATE KEY", keys.getPrivate().getEncoded()));
             write(pair.certificate(), TlsPem.encode("CERTIFICATE", certificate(keys, hosts, from, until)));
         } catch (IOException | GeneralSecurityException e) {
@@ -94,7 +90,7 @@ public final class CertificateMaker {
     private static void write(Path file, String text) throws IOException {
         Path temporary = file.resolveSibling(file.getFileName() + ".tmp");
         Files.deleteIfExists(temporary);
-        Files.createFile(temporary, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        OwnerOnlyFiles.createFile(temporary);
         Files.writeString(temporary, text, StandardCharsets.US_ASCII);
         Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
     }
@@ -121,9 +117,10 @@ public final class CertificateMaker {
         List<byte[]> names = new ArrayList<>();
         for (String host : hosts) {
             try {
-                names.add(TlsDer.value(ADDRESS, InetAddress.ofLiteral(host).getAddress()));
+                names.add(
+                        TlsDer.value(GeneralName.IP, InetAddress.ofLiteral(host).getAddress()));
             } catch (IllegalArgumentException e) {
-                names.add(TlsDer.value(HOST, host.getBytes(StandardCharsets.US_ASCII)));
+                names.add(TlsDer.value(GeneralName.DNS, host.getBytes(StandardCharsets.US_ASCII)));
             }
         }
         return TlsDer.sequence(

@@ -10,6 +10,7 @@ import dev.nightjar.server.observe.Metrics;
 import dev.nightjar.wire.HttpHandler;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
@@ -90,6 +91,8 @@ class DebugPagesTest {
                 Thread.onSpinWait(); // somebody has to work for there to be something to see
             }
         }
+        assertThat(Files.getPosixFilePermissions(Path.of(System.getProperty("jdk.jfr.repository"))))
+                .isEqualTo(PosixFilePermissions.fromString("rwx------"));
         Path recorded = Files.write(directory.resolve("profile.jfr"), file.get(1, TimeUnit.MINUTES));
         Set<String> events = RecordingFile.readAllEvents(recorded).stream()
                 .map(event -> event.getEventType().getName())

@@ -4,8 +4,13 @@
  */
 package dev.nightjar.verify.layering;
 
+import static com.tngtech.archunit.base.DescribedPredicate.not;
+import static com.tngtech.archunit.core.domain.JavaCall.Predicates.target;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.equivalentTo;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackages;
+import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
+import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.With.owner;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -14,6 +19,8 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
+import dev.nightjar.core.storage.OwnerOnlyFiles;
+import java.nio.file.Files;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
@@ -141,7 +148,8 @@ class LayeringTest {
                 .resideInAPackage("dev.nightjar.server.security")
                 .should()
                 .dependOnClassesThat(resideInAPackage("dev.nightjar.core..")
-                        .and(resideOutsideOfPackages("dev.nightjar.core", "dev.nightjar.core.auth")))
+                        .and(resideOutsideOfPackages("dev.nightjar.core", "dev.nightjar.core.auth"))
+                        .and(not(equivalentTo(OwnerOnlyFiles.class))))
                 .check(ALL);
     }
 
@@ -153,6 +161,17 @@ class LayeringTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("picocli..")
+                .check(ALL);
+    }
+
+    @Test
+    void files_and_directories_are_not_created_with_the_umask() {
+        noClasses()
+                .that()
+                .doNotHaveSimpleName("OwnerOnlyFiles")
+                .should()
+                .callMethodWhere(target(owner(equivalentTo(Files.class)))
+                        .and(target(nameMatching("createFile|createDirector(y|ies)"))))
                 .check(ALL);
     }
 
