@@ -80,8 +80,8 @@ final class ClientPort {
         ServerConfig.Requests requests = config.requests();
         RequestObserver observer = outside.requests();
         Tokens tokens = outside.tokens();
-        Authority authority = new Authority(
-                node.registries(), tokens, config.client().tls().clients().certAuth());
+        Authority authority =
+                new Authority(node, tokens, config.client().tls().clients().certAuth());
         Passwords passwords = new Passwords(config.client().auth().bcryptCost(), SecureRandom::new, node.passwords());
         SizeLimit maxSize = new SizeLimit(node.identity().memberId().value(), requests.maxRequestBytes());
         KvService.Limits requestLimits = new KvService.Limits(maxSize, requests.maxTxnOps());
@@ -96,18 +96,19 @@ final class ClientPort {
         Map<String, RawHandler> handlers = new Services(
                         guard, streams, authority, config.monitoring().slowRequest())
                 .add(new KvService(node, headers, authority, observer, requestLimits))
-                .add(new WatchServer(node, headers, authority, observer))
+                .add(new WatchServer(node, headers, observer))
                 .add(leases)
                 .add(new LockService(node, headers, leases, authority, maxSize))
                 .add(new ElectionService(node, headers, leases, authority, maxSize))
                 .add(new AuthService(node, headers, observer, tokens, passwords, maxSize))
-                .add(new MaintenanceService(node, headers, authority))
+                .add(new MaintenanceService(node, headers))
                 .add(new ClusterService(node, headers, config.cluster().changes(), InstantSource.system(), observer))
                 .handlers();
         handlers.replaceAll(outside.tracing());
         handlers.forEach(builder::raw);
         Gateway json = config.http().gateway()
-                ? new Gateway(handlers, outside.wire(), requests.maxMessageBytes(), node.conversions())
+                ? new Gateway(
+                        handlers, outside.wire(), requests.maxMessageBytes(), node.conversions(), authority::isEnabled)
                 : null;
         HttpHandler pages = outside.http().apply(json);
         List<ServerUrl> httpUrls = config.http().listenUrls();

@@ -5,6 +5,7 @@
 package dev.nightjar.core.apply;
 
 import dev.nightjar.core.auth.AuthRegistry;
+import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.LoginObserver;
 import dev.nightjar.core.auth.RequestPermissions;
@@ -53,7 +54,12 @@ public record Registries(
 
     /** What a caller may do now. */
     public RequestPermissions permissions(Caller caller) {
-        return new RequestPermissions(auth.view(), caller, this::keysOf);
+        return permissions(auth.view(), caller);
+    }
+
+    /** What a caller may do according to the view in which it was authenticated. */
+    public RequestPermissions permissions(AuthView view, Caller caller) {
+        return new RequestPermissions(view, caller, this::keysOf);
     }
 
     private NavigableSet<byte[]> keysOf(long leaseId) {

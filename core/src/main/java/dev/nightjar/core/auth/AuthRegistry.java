@@ -68,6 +68,7 @@ public final class AuthRegistry {
     public void restore(AuthContent content) {
         content.users().forEach(state::put);
         content.roles().forEach(state::put);
+        state.revokeTokensBefore(content.revision()); // a backup does not record revocations
         state.publish(content.enabled(), content.revision());
     }
 
@@ -92,6 +93,7 @@ public final class AuthRegistry {
     /** Switches authentication off; no effect if it is. */
     public void disable() {
         if (view().enabled()) {
+            state.revokeTokensBefore(view().revision() + 1);
             state.publish(false, view().revision() + 1);
             logins.allLoggedOut();
             LOG.info("disabled authentication");
@@ -160,7 +162,8 @@ public final class AuthRegistry {
                 return ApiError.NO_PASSWORD_USER; // what etcd says, though it is beside the point
             }
         }
-        state.put(user.toBuilder().setPassword(ByteString.copyFrom(hash)).build());
+        state.putAndRevokeTokens(
+                user.toBuilder().setPassword(ByteString.copyFrom(hash)).build());
         state.publish();
         LOG.atInfo().addKeyValue("user-name", user.getName().toStringUtf8()).log(done);
         return null;
@@ -208,7 +211,7 @@ public final class AuthRegistry {
         if (changed.equals(user.stored())) {
             return ApiError.ROLE_NOT_GRANTED;
         }
-        state.put(changed);
+        state.putAndRevokeTokens(changed);
         state.publish();
         LOG.atInfo()
                 .addKeyValue("user-name", name)

@@ -27,6 +27,10 @@ final class AuthState {
     private final MvccStore store;
     private NameTable<AuthUser> users = NameTable.empty();
     private NameTable<Role> roles = NameTable.empty();
+
+    /** Tokens from before this auth revision are revoked for all users. */
+    private long minTokenRevision;
+
     private volatile AuthView view = AuthView.FRESH;
 
     AuthState(MvccStore store) {
@@ -38,11 +42,22 @@ final class AuthState {
         users = table(RowTypes.USER, body -> new AuthUser(User.parseFrom(body)));
         roles = table(RowTypes.ROLE, Role::parseFrom);
         List<Row> settings = store.rows(RowTypes.AUTH_SETTINGS);
+        NameTable<Long> revoked =
+                table(RowTypes.MIN_TOKEN_REVISION, body -> ByteBuffer.wrap(body).getLong());
+        users = users.map(user -> {
+            Long revision = revoked.get(user.stored().getName().toStringUtf8());
+            return revision == null ? user : new AuthUser(user.stored(), revision);
+        });
         if (settings.isEmpty()) {
+            minTokenRevision = 0;
             view = AuthView.FRESH;
         } else {
             ByteBuffer body = ByteBuffer.wrap(settings.getFirst().body());
-            view = new AuthView(body.get() != 0, body.getLong(), users, roles);
+            boolean enabled = body.get() != 0;
+            long revision = body.getLong();
+            // Earlier versions did not record revocations, so any older token may have been revoked.
+            minTokenRevision = body.hasRemaining() ? body.getLong() : revision;
+            view = new AuthView(enabled, revision, minTokenRevision, users, roles);
         }
     }
 
@@ -76,8 +91,21 @@ final class AuthState {
         return roles;
     }
 
+    /** Stores a user, whose tokens stay valid. */
     void put(User user) {
-        users = users.with(user.getName().toStringUtf8(), write(user));
+        String name = user.getName().toStringUtf8();
+        AuthUser before = users.get(name);
+        users = users.with(name, write(user, before == null ? 0 : before.minTokenRevision()));
+    }
+
+    /** Stores a user and revokes the tokens issued for that name so far. */
+    void putAndRevokeTokens(User user) {
+        users = users.with(user.getName().toStringUtf8(), writeAndRevokeTokens(user));
+    }
+
+    /** Revokes the tokens of all users from before an auth revision. */
+    void revokeTokensBefore(long revision) {
+        minTokenRevision = revision;
     }
 
     void put(Role role) {
@@ -87,6 +115,7 @@ final class AuthState {
 
     void removeUser(String name) {
         store.removeRow(RowTypes.USER, name.getBytes(UTF_8));
+        store.removeRow(RowTypes.MIN_TOKEN_REVISION, name.getBytes(UTF_8));
         users = users.without(name);
     }
 
@@ -95,17 +124,24 @@ final class AuthState {
         roles = roles.without(name);
     }
 
-    /** Changes users; one for whom the same comes back is left alone. */
+    /** Changes users and revokes their tokens; one for whom the same comes back is left alone. */
     void changeUsers(UnaryOperator<User> change) {
         users = users.map(user -> {
             User changed = change.apply(user.stored());
-            return changed.equals(user.stored()) ? user : write(changed);
+            return changed.equals(user.stored()) ? user : writeAndRevokeTokens(changed);
         });
     }
 
-    private AuthUser write(User user) {
+    private AuthUser writeAndRevokeTokens(User user) {
+        long next = view.revision() + 1;
+        byte[] body = ByteBuffer.allocate(Long.BYTES).putLong(next).array();
+        store.putRow(RowTypes.MIN_TOKEN_REVISION, user.getName().toByteArray(), body);
+        return write(user, next);
+    }
+
+    private AuthUser write(User user, long minUserTokenRevision) {
         store.putRow(RowTypes.USER, user.getName().toByteArray(), user.toByteArray());
-        return new AuthUser(user);
+        return new AuthUser(user, minUserTokenRevision);
     }
 
     /** Shows the tables as they are, under the next revision. */
@@ -114,9 +150,9 @@ final class AuthState {
     }
 
     void publish(boolean enabled, long revision) {
-        ByteBuffer body = ByteBuffer.allocate(1 + Long.BYTES);
-        body.put((byte) (enabled ? 1 : 0)).putLong(revision);
+        ByteBuffer body = ByteBuffer.allocate(1 + 2 * Long.BYTES);
+        body.put((byte) (enabled ? 1 : 0)).putLong(revision).putLong(minTokenRevision);
         store.putRow(RowTypes.AUTH_SETTINGS, SETTINGS_ID, body.array());
-        view = new AuthView(enabled, revision, users, roles);
+        view = new AuthView(enabled, revision, minTokenRevision, users, roles);
     }
 }

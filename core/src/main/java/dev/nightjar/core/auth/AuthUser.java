@@ -20,6 +20,7 @@ final class AuthUser {
     static final String ROOT = "root";
 
     private final User stored;
+    private final long minTokenRevision;
     private final boolean root;
     private volatile @Nullable Grants grants;
 
@@ -27,12 +28,22 @@ final class AuthUser {
     private record Grants(NameTable<Role> roles, KeyRanges read, KeyRanges write) {}
 
     AuthUser(User stored) {
+        this(stored, 0);
+    }
+
+    AuthUser(User stored, long minTokenRevision) {
         this.stored = stored;
+        this.minTokenRevision = minTokenRevision;
         this.root = stored.getRolesList().contains(ROOT);
     }
 
     User stored() {
         return stored;
+    }
+
+    /** The user's tokens from before this auth revision are revoked. */
+    long minTokenRevision() {
+        return minTokenRevision;
     }
 
     boolean isRoot() {

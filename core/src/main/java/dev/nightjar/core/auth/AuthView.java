@@ -32,16 +32,18 @@ public final class AuthView {
     private static final Logger LOG = LoggerFactory.getLogger(AuthView.class);
 
     /** Before the first change. */
-    static final AuthView FRESH = new AuthView(false, 1, NameTable.empty(), NameTable.empty());
+    static final AuthView FRESH = new AuthView(false, 1, 0, NameTable.empty(), NameTable.empty());
 
     private final boolean enabled;
     private final long revision;
+    private final long minTokenRevision;
     private final NameTable<AuthUser> users;
     private final NameTable<Role> roles;
 
-    AuthView(boolean enabled, long revision, NameTable<AuthUser> users, NameTable<Role> roles) {
+    AuthView(boolean enabled, long revision, long minTokenRevision, NameTable<AuthUser> users, NameTable<Role> roles) {
         this.enabled = enabled;
         this.revision = revision;
+        this.minTokenRevision = minTokenRevision;
         this.users = users;
         this.roles = roles;
     }
@@ -49,6 +51,11 @@ public final class AuthView {
     /** Whether anything is checked. */
     public boolean enabled() {
         return enabled;
+    }
+
+    /** Whether user {@code root} exists. If it does, a member that is behind may not know yet that auth is on. */
+    public boolean hasRootUser() {
+        return users.get(AuthUser.ROOT) != null;
     }
 
     /** Counts the changes, from 1; not the revision of keys. */
@@ -119,6 +126,21 @@ public final class AuthView {
     /** Did the caller log in at all? */
     public @Nullable ApiError checkUser(Caller caller) {
         return enabled && caller.user().isEmpty() ? ApiError.USER_EMPTY : null;
+    }
+
+    /**
+     * Fails if the caller's token was issued before the user was created or deleted, got a new password or lost a role,
+     * or before authentication was last disabled. Other changes leave a token valid for everything but keys, so that
+     * an administrator can make several changes with one token.
+     */
+    public @Nullable ApiError checkNotRevoked(Caller caller) {
+        if (!enabled || caller.user().isEmpty() || caller.authRevision() >= revision) {
+            return null;
+        }
+        AuthUser user = users.get(caller.user());
+        return user == null || caller.authRevision() < Math.max(minTokenRevision, user.minTokenRevision())
+                ? ApiError.AUTH_OLD_REVISION
+                : null;
     }
 
     /** Asked after a read that did not go through the log: was the caller checked against what holds now? */

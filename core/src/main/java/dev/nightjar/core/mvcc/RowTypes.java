@@ -16,6 +16,7 @@ public final class RowTypes {
     public static final int AUTH_SETTINGS = 10;
     public static final int USER = 11;
     public static final int ROLE = 12;
+    public static final int MIN_TOKEN_REVISION = 13;
 
     private RowTypes() {}
 }

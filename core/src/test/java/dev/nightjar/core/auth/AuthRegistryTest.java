@@ -16,11 +16,15 @@ import static dev.nightjar.core.auth.AuthSteps.permission;
 import static dev.nightjar.core.auth.AuthSteps.revoke;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.authpb.User;
 import dev.nightjar.api.etcdserverpb.AuthRoleGrantPermissionRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.RowTypes;
 import dev.nightjar.core.storage.MemoryRecordStore;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -264,6 +268,42 @@ class AuthRegistryTest {
         assertThat(told.events).containsExactly("all out");
         auth.reload();
         assertThat(told.events).as("nothing has changed").hasSize(1);
+    }
+
+    @Test
+    void revocations_survive_a_reload_and_spare_other_users() {
+        addUser(auth, "root");
+        addUser(auth, "u");
+        assertThat(auth.grantRole("root", "root")).isNull();
+        assertThat(auth.grantRole("u", "root")).isNull();
+        assertThat(auth.enable()).isNull();
+        Caller root = auth.view().caller("root");
+        Caller user = auth.view().caller("u");
+        assertThat(auth.revokeRole("u", "root")).isNull();
+        assertThat(auth.grantRole("u", "root")).isNull();
+        store.commit(1, 1);
+        auth.reload();
+        assertThat(auth.view().checkNotRevoked(root)).isNull();
+        assertThat(auth.view().checkNotRevoked(user)).isEqualTo(ApiError.AUTH_OLD_REVISION);
+        auth.disable();
+        assertThat(auth.enable()).isNull();
+        store.commit(2, 1);
+        auth.reload();
+        assertThat(auth.view().checkNotRevoked(root)).isEqualTo(ApiError.AUTH_OLD_REVISION);
+    }
+
+    @Test
+    void without_a_record_of_revocations_all_older_tokens_are_revoked() {
+        User root = User.newBuilder().setName(ByteString.copyFromUtf8("root")).build();
+        auth.restore(new AuthContent(true, 7, List.of(root), List.of()));
+        assertThat(auth.view().checkNotRevoked(new Caller("root", 6))).isEqualTo(ApiError.AUTH_OLD_REVISION);
+        assertThat(auth.view().checkNotRevoked(new Caller("root", 7))).isNull();
+
+        byte[] earlierFormat = ByteBuffer.allocate(9).put((byte) 1).putLong(9).array();
+        store.putRow(RowTypes.AUTH_SETTINGS, new byte[0], earlierFormat);
+        store.commit(1, 1);
+        auth.reload();
+        assertThat(auth.view().checkNotRevoked(new Caller("root", 8))).isEqualTo(ApiError.AUTH_OLD_REVISION);
     }
 
     /** Writes down what it is told. */

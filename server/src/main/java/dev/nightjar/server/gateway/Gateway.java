@@ -16,6 +16,7 @@ import io.netty.handler.codec.http2.Http2Headers;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.concurrent.Executor;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Serves the paths below {@code /v3/}, each a call of a gRPC method. Immutable; called on event loops. */
@@ -37,18 +38,26 @@ public final class Gateway implements HttpHandler {
     private final WireObserver observer;
     private final int maxMessageBytes;
     private final Executor conversions;
+    private final BooleanSupplier authEnabled;
 
     /**
      * @param handlers by full method name; the same that serve gRPC
      * @param observer counts calls as if they came by gRPC
      * @param maxMessageBytes largest request as a message
      * @param conversions where long messages become JSON, and JSON long messages; a call has two tasks there at most
+     * @param authEnabled whether handlers may refuse callers; if so, they are asked before any JSON is parsed
      */
-    public Gateway(Map<String, RawHandler> handlers, WireObserver observer, int maxMessageBytes, Executor conversions) {
+    public Gateway(
+            Map<String, RawHandler> handlers,
+            WireObserver observer,
+            int maxMessageBytes,
+            Executor conversions,
+            BooleanSupplier authEnabled) {
         this.handlers = handlers;
         this.observer = observer;
         this.maxMessageBytes = maxMessageBytes;
         this.conversions = conversions;
+        this.authEnabled = authEnabled;
     }
 
     @Override
@@ -87,6 +96,9 @@ public final class Gateway implements HttpHandler {
         var target = new Target(method, handler, observer, maxMessageBytes, conversions);
         exchange.open(http -> {
             var call = new JsonCall(http, target, metadata(exchange));
+            if (authEnabled.getAsBoolean()) {
+                call.beginBeforeParsing();
+            }
             if (timeout != null) {
                 call.endAfter(nanos);
             }

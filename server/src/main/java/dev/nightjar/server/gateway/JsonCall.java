@@ -25,7 +25,8 @@ import org.slf4j.LoggerFactory;
 /**
  * One call whose requests and answers are JSON over HTTP, for a handler that knows only messages. Owned by its loop.
  *
- * <p>The call begins with its first request, or when the client ends its body without one:
+ * <p>The call begins with its first request, or when the client ends its body without one (but see {@link
+ * #beginBeforeParsing}):
  *
  * <pre>
  *   AWAITED -- a request --------> OPEN -- finish, a failure, the client goes --> ENDED
@@ -57,6 +58,7 @@ final class JsonCall implements RawCall, HttpCall.Listener {
     private final long startNanos = System.nanoTime();
 
     private State state = State.AWAITED;
+    private boolean beginsEarly;
     private Listener listener = Listener.DEAF;
     private @Nullable Future<?> deadline;
 
@@ -75,10 +77,18 @@ final class JsonCall implements RawCall, HttpCall.Listener {
         deadline = http.loop().schedule(() -> fail(LATE), nanos, TimeUnit.NANOSECONDS);
     }
 
+    /** Begins the call with the first bytes of the body, so that the handler can refuse it before they are parsed. */
+    void beginBeforeParsing() {
+        beginsEarly = true;
+    }
+
     // ---- the client's side ----
 
     @Override
     public void onBody(ByteBuf piece) {
+        if (beginsEarly) {
+            begin();
+        }
         input.onBody(piece);
     }
 

@@ -157,6 +157,11 @@ public final class Node implements AutoCloseable {
         parts.readBarrier.await(loop, then);
     }
 
+    /** The same with a timeout other than the request timeout. */
+    public void afterReadBarrier(Executor loop, Duration timeout, Consumer<@Nullable ApiError> then) {
+        parts.readBarrier.await(loop, timeout, then);
+    }
+
     /**
      * Whether a write of this cost has to be refused because the store or its disk is full; the first refusal raises
      * the alarm for all members.

@@ -34,7 +34,12 @@ record ReadBarrier(Consensus consensus, Duration timeout, LongAdder late, LongAd
 
     /** Calls back, on the loop, as {@link Node#afterReadBarrier} promises. */
     void await(Executor loop, Consumer<@Nullable ApiError> then) {
-        await(loop, then, System.nanoTime() + timeout.toNanos());
+        await(loop, timeout, then);
+    }
+
+    /** The same with another timeout. */
+    void await(Executor loop, Duration limit, Consumer<@Nullable ApiError> then) {
+        await(loop, then, System.nanoTime() + limit.toNanos());
     }
 
     @SuppressWarnings("FutureReturnValueIgnored") // the callback is the whole reaction

@@ -128,6 +128,9 @@ public final class AuthService {
     }
 
     private void submit(UnaryCall call, AuthChange change, byte[] request, Consumer<Result> then) {
+        if (!call.reauthorize()) { // it may have waited for a password hash
+            return;
+        }
         if (maxSize.isExceededBy(request)) {
             call.fail(ApiError.REQUEST_TOO_LARGE);
             return;
@@ -148,11 +151,11 @@ public final class AuthService {
 
     // ---- login
 
-    /** {@code Auth.Authenticate}. */
+    /** {@code Auth.Authenticate}; {@link AccessPolicy#LOGIN} has waited for a read barrier. */
     void authenticate(UnaryCall call, ByteBuf message) {
         AuthenticateRequest request = call.parse(AuthenticateRequest.parser(), message);
         if (request != null) {
-            call.afterReadBarrier(node, () -> checkPassword(call, request));
+            checkPassword(call, Passwords.trim(view(), request));
         }
     }
 
@@ -185,16 +188,23 @@ public final class AuthService {
             call.fail(refusal);
             return;
         }
-        Login login = new Login(tokens.newPrefix(), request.getName());
-        submit(call, AuthChange.LOGIN, login.encode(), result -> {
-            String user = request.getName();
-            // Each new password has a hash of its own.
-            if (Arrays.equals(compared.passwordHash(user), view().passwordHash(user))) {
+        String user = request.getName();
+        if (!isPasswordUnchanged(compared, user) || !view().enabled()) {
+            checkPassword(call, request);
+            return;
+        }
+        submit(call, AuthChange.LOGIN, new Login(tokens.newPrefix(), user).encode(), result -> {
+            if (isPasswordUnchanged(compared, user)) {
                 issue(call, user, (Result.LoggedIn) result);
             } else {
                 checkPassword(call, request);
             }
         });
+    }
+
+    /** Each new password has a hash of its own. */
+    private boolean isPasswordUnchanged(AuthView compared, String user) {
+        return Arrays.equals(compared.passwordHash(user), view().passwordHash(user));
     }
 
     /** On a reader thread, as a signature takes its time. */

@@ -4,81 +4,59 @@
  */
 package dev.nightjar.server.rpc;
 
-import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.RequestPermissions;
+import dev.nightjar.server.node.Node;
 import dev.nightjar.server.security.CertificateNames;
 import dev.nightjar.server.security.Credentials;
 import dev.nightjar.server.security.Tokens;
 import dev.nightjar.wire.RawCall;
 import io.netty.handler.codec.http2.Http2Headers;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Tells who calls and what that one may do. Any thread. */
 public final class Authority {
-    private static final Logger LOG = LoggerFactory.getLogger(Authority.class);
-
     /** What gateways add to the requests that they pass on. */
     private static final String GATEWAY_HEADER = "grpcgateway-accept";
 
     private final Registries registries;
+    private final LongSupplier appliedIndex;
+    private final AuthBarrier barrier;
     private final Tokens tokens;
     private final boolean certificates;
 
     /** @param certificates whether a client's certificate tells who it is, if it sends no token */
-    public Authority(Registries registries, Tokens tokens, boolean certificates) {
-        this.registries = registries;
+    public Authority(Node node, Tokens tokens, boolean certificates) {
+        this.registries = node.registries();
+        this.appliedIndex = () -> node.status().appliedIndex();
+        this.barrier = AuthBarrier.of(node);
         this.tokens = tokens;
         this.certificates = certificates;
     }
 
-    /** What a call has to show. A long call is asked again each time, as tokens end. */
-    final class Identity {
-        private final @Nullable String token;
-        private final String certified;
-
-        /** @param certified the name in the certificate, empty if that does not count */
-        private Identity(@Nullable String token, String certified) {
-            this.token = token;
-            this.certified = certified;
+    CallCredentials credentials(RawCall call, Http2Headers headers, AccessPolicy policy) {
+        if (policy.need() == AccessPolicy.Need.IGNORED) {
+            return new CallCredentials(tokens, appliedIndex, null, "");
         }
-
-        /** Null if what it shows is not good, or not any more. */
-        @Nullable
-        Caller caller() {
-            AuthView view = view();
-            if (!view.enabled()) {
-                return Caller.ANONYMOUS;
-            }
-            if (token == null) {
-                return certified.isEmpty() ? Caller.ANONYMOUS : view.caller(certified);
-            }
-            Caller caller = tokens.caller(token, view.revision());
-            if (caller == null) {
-                LOG.atWarn()
-                        .addKeyValue("token-fingerprint", Credentials.fingerprint(token))
-                        .log("invalid auth token");
-            }
-            return caller;
-        }
-    }
-
-    Identity identify(RawCall call, Http2Headers headers) {
         String token = Credentials.token(
                 text(headers, Credentials.TOKEN_HEADER), text(headers, Credentials.AUTHORIZATION_HEADER));
         // A gateway's own certificate says nothing of who is behind it.
         boolean counts = token == null && certificates && !headers.contains(GATEWAY_HEADER);
         String certified = counts ? CertificateNames.commonName(call.tlsSession()) : null;
-        return new Identity(token, certified == null ? "" : certified);
+        return new CallCredentials(tokens, appliedIndex, token, certified == null ? "" : certified);
     }
 
     private static @Nullable String text(Http2Headers headers, String name) {
         CharSequence value = headers.get(name);
         return value == null ? null : value.toString();
+    }
+
+    /** Whether authentication is on, as far as this member knows. */
+    public boolean isEnabled() {
+        return view().enabled();
     }
 
     AuthView view() {
@@ -89,19 +67,11 @@ public final class Authority {
         return registries.permissions(caller);
     }
 
-    /** What a method asks of everybody who calls it, whatever the request. */
-    enum Need {
-        NOTHING,
-        USER,
-        ROOT
+    RequestPermissions permissions(AuthView view, Caller caller) {
+        return registries.permissions(view, caller);
     }
 
-    @Nullable
-    ApiError check(Need need, Caller caller) {
-        return switch (need) {
-            case NOTHING -> null;
-            case USER -> view().checkUser(caller);
-            case ROOT -> view().checkRoot(caller);
-        };
+    AuthBarrier barrier() {
+        return barrier;
     }
 }

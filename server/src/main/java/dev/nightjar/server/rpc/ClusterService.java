@@ -183,6 +183,9 @@ public final class ClusterService {
     }
 
     private void promote(UnaryCall call, long id, @Nullable ApiError unready) {
+        if (!call.reauthorize()) {
+            return;
+        }
         change(
                 call,
                 unready == null && rules.strict() ? strict().promote() : unready,

@@ -18,7 +18,6 @@ import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Access;
-import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.RangeQuery;
@@ -33,6 +32,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -99,13 +99,11 @@ final class Contest {
         call.finish(Status.UNKNOWN.withDescription(text));
     }
 
-    /** Why a caller may not see the queue of a name, null if nothing is in the way. */
-    @Nullable
-    ApiError refusal(Caller caller, ByteString name) {
-        return authority
-                .view()
+    /** The permission to see the queue of a name. */
+    static Authorization.Check mayRead(ByteString name) {
+        return may -> may.view()
                 .checkKeys(
-                        caller,
+                        may.caller(),
                         Access.READ,
                         prefix(name).toByteArray(),
                         prefixEnd(name).toByteArray());
@@ -113,33 +111,46 @@ final class Contest {
 
     /** Takes a place with the lease that the client names, or with a new one if that is 0. */
     void enter(UnaryCall call, ByteString name, long lease, ByteString value, Entered then) {
-        ApiError denied = refusal(call.caller(), name);
-        if (denied != null) { // before a lease is made that would be left behind
-            fail(call, denied);
-        } else {
-            withLease(call, lease, id -> takePlace(call, name, id, value, then));
+        if (call.admitWrite(mayRead(name))) {
+            withLease(
+                    call,
+                    lease,
+                    id -> putIfCreatedAt(new Place(key(name, id), id, 0), value),
+                    id -> takePlace(call, name, id, value, then));
         }
     }
 
-    /** Goes on with the lease that the client names, or with a new one if that is 0: no key is to stay for ever. */
-    void withLease(UnaryCall call, long lease, LongConsumer then) {
+    /**
+     * Goes on with the lease that the client names, or with a new one if that is 0: no key is to stay for ever.
+     *
+     * @param write what the lease is for, given its id; no lease is granted unless that is valid and permitted
+     */
+    void withLease(UnaryCall call, long lease, LongFunction<TxnRequest> write, LongConsumer then) {
         if (lease != 0) {
             then.accept(lease);
-        } else {
-            leases.grant(
-                    call, 0, LEASE_TTL_SECONDS, error -> fail(call, error), (id, ttl, revision) -> then.accept(id));
+            return;
         }
+        long newId = leases.freeId();
+        if (admit(call, write.apply(newId))) {
+            leases.grant(
+                    call, newId, LEASE_TTL_SECONDS, error -> fail(call, error), (id, ttl, revision) -> then.accept(id));
+        }
+    }
+
+    /** The transaction that gives a place a value. */
+    static TxnRequest putIfCreatedAt(Place place, ByteString value) {
+        PutRequest put = PutRequest.newBuilder()
+                .setKey(place.key)
+                .setValue(value)
+                .setLease(place.lease)
+                .build();
+        return ifCreatedAt(place, RequestOp.newBuilder().setRequestPut(put));
     }
 
     /** Takes a place, or finds the one that the lease has already; a value other than the one there replaces it. */
     private void takePlace(UnaryCall call, ByteString name, long lease, ByteString value, Entered then) {
         ByteString key = key(name, lease);
-        PutRequest put = PutRequest.newBuilder()
-                .setKey(key)
-                .setValue(value)
-                .setLease(lease)
-                .build();
-        ifCreatedAt(call, new Place(key, lease, 0), RequestOp.newBuilder().setRequestPut(put), entered -> {
+        write(call, putIfCreatedAt(new Place(key, lease, 0), value), entered -> {
             if (entered.response().getSucceeded()) {
                 then.entered(new Place(key, lease, entered.revision()), entered.revision());
                 return;
@@ -154,7 +165,7 @@ final class Contest {
                 then.entered(place, entered.revision());
             } else {
                 call.ifUnanswered(() -> leave(call, place));
-                ifCreatedAt(call, place, RequestOp.newBuilder().setRequestPut(put), replaced -> {
+                write(call, putIfCreatedAt(place, value), replaced -> {
                     if (replaced.response().getSucceeded()) {
                         then.entered(place, entered.revision());
                     } else {
@@ -165,16 +176,28 @@ final class Contest {
         });
     }
 
-    /** Does something to a key if it is still the one that was made at that revision; 0 stands for none. */
-    void ifCreatedAt(UnaryCall call, Place place, RequestOp.Builder operation, Consumer<Result.Txn> then) {
-        TxnRequest request = ifCreatedAt(place, operation);
-        ApiError refused = node.refusesForSpace(RequestChecks.cost(request))
-                ? ApiError.NO_SPACE
-                : RequestChecks.check(request, MOST_OPERATIONS);
-        write(call, CommandType.TXN, request, refused, result -> then.accept((Result.Txn) result));
+    /** Proposes a transaction if it is valid and permitted. */
+    void write(UnaryCall call, TxnRequest request, Consumer<Result.Txn> then) {
+        if (admit(call, request)) {
+            submit(call, CommandType.TXN, request, result -> then.accept((Result.Txn) result));
+        }
     }
 
-    private static TxnRequest ifCreatedAt(Place place, RequestOp.Builder operation) {
+    /** The quota comes last, as exceeding it raises an alarm. */
+    private boolean admit(UnaryCall call, TxnRequest request) {
+        if (!isValid(call, request, RequestChecks.check(request, MOST_OPERATIONS))
+                || !call.admitWrite(may -> may.check(request))) {
+            return false;
+        }
+        if (node.refusesForSpace(RequestChecks.cost(request))) {
+            fail(call, ApiError.NO_SPACE);
+            return false;
+        }
+        return true;
+    }
+
+    /** Does something to a key if it is still the one that was made at that revision; 0 stands for none. */
+    static TxnRequest ifCreatedAt(Place place, RequestOp.Builder operation) {
         return TxnRequest.newBuilder()
                 .addCompare(Compare.newBuilder()
                         .setKey(place.key)
@@ -188,18 +211,22 @@ final class Contest {
     /** Deletes a key, whether it is there or not. */
     void delete(UnaryCall call, ByteString key, Consumer<Result> then) {
         DeleteRangeRequest request = DeleteRangeRequest.newBuilder().setKey(key).build();
-        write(call, CommandType.DELETE_RANGE, request, RequestChecks.check(request), then);
+        if (isValid(call, request, RequestChecks.check(request)) && call.admitWrite(may -> may.check(request))) {
+            submit(call, CommandType.DELETE_RANGE, request, then);
+        }
     }
 
     /** @param refused why this is no request, null if it is one: only these may get into the log */
-    private void write(
-            UnaryCall call, CommandType type, MessageLite request, @Nullable ApiError refused, Consumer<Result> then) {
-        byte[] body = request.toByteArray();
-        if (refused != null || maxSize.isExceededBy(body)) {
+    private boolean isValid(UnaryCall call, MessageLite request, @Nullable ApiError refused) {
+        if (refused != null || maxSize.isExceededBy(request.toByteArray())) {
             fail(call, refused == null ? ApiError.REQUEST_TOO_LARGE : refused);
-            return;
+            return false;
         }
-        node.submit(PendingWrite.of(type, body, call.raw().loop(), result -> {
+        return true;
+    }
+
+    private void submit(UnaryCall call, CommandType type, MessageLite request, Consumer<Result> then) {
+        node.submit(PendingWrite.of(type, request.toByteArray(), call.raw().loop(), result -> {
                     if (result instanceof Result.Failed failed) {
                         fail(call, failed.error());
                     } else {
@@ -234,7 +261,7 @@ final class Contest {
             byte[] before =
                     found.kvs().isEmpty() ? NO_END : found.kvs().getFirst().key();
             return () -> {
-                if (call.hasEnded()) {
+                if (call.hasEnded() || !call.reauthorize(mayRead(name))) {
                     return;
                 }
                 if (before.length == 0) {

@@ -7,8 +7,8 @@ package dev.nightjar.server.rpc;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
-import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.api.v3electionpb.CampaignRequest;
 import dev.nightjar.api.v3electionpb.CampaignResponse;
@@ -19,11 +19,10 @@ import dev.nightjar.api.v3electionpb.ProclaimRequest;
 import dev.nightjar.api.v3electionpb.ProclaimResponse;
 import dev.nightjar.api.v3electionpb.ResignRequest;
 import dev.nightjar.api.v3electionpb.ResignResponse;
-import dev.nightjar.core.ApiError;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
-import io.netty.handler.codec.http2.Http2Headers;
+import java.util.function.LongFunction;
 
 /** The Election service, for clients that have no library for that. On the calls' loops; see {@link Contest}. */
 public final class ElectionService {
@@ -33,14 +32,12 @@ public final class ElectionService {
 
     private final Node node;
     private final HeaderWriter headers;
-    private final Authority authority;
     private final Contest contest;
 
     public ElectionService(
             Node node, HeaderWriter headers, LeaseService leases, Authority authority, SizeLimit maxSize) {
         this.node = node;
         this.headers = headers;
-        this.authority = authority;
         this.contest = new Contest(node, leases, authority, maxSize);
     }
 
@@ -87,16 +84,13 @@ public final class ElectionService {
             return;
         }
         LeaderKey leader = request.getLeader();
-        contest.withLease(call, leader.getLease(), lease -> proclaim(call, leader, lease, request.getValue()));
+        LongFunction<TxnRequest> put = lease ->
+                Contest.putIfCreatedAt(new Contest.Place(leader.getKey(), lease, leader.getRev()), request.getValue());
+        contest.withLease(call, leader.getLease(), put, lease -> proclaim(call, put.apply(lease)));
     }
 
-    private void proclaim(UnaryCall call, LeaderKey leader, long lease, ByteString value) {
-        PutRequest put = PutRequest.newBuilder()
-                .setKey(leader.getKey())
-                .setValue(value)
-                .setLease(lease)
-                .build();
-        contest.ifCreatedAt(call, place(leader), RequestOp.newBuilder().setRequestPut(put), result -> {
+    private void proclaim(UnaryCall call, TxnRequest put) {
+        contest.write(call, put, result -> {
             if (result.response().getSucceeded()) {
                 reply(
                         call,
@@ -126,10 +120,10 @@ public final class ElectionService {
         DeleteRangeRequest delete = DeleteRangeRequest.newBuilder()
                 .setKey(request.getLeader().getKey())
                 .build();
-        contest.ifCreatedAt(
+        contest.write(
                 call,
-                place(request.getLeader()),
-                RequestOp.newBuilder().setRequestDeleteRange(delete),
+                Contest.ifCreatedAt(
+                        place(request.getLeader()), RequestOp.newBuilder().setRequestDeleteRange(delete)),
                 result -> reply(
                         call,
                         ResignResponse.newBuilder()
@@ -146,11 +140,10 @@ public final class ElectionService {
     }
 
     private void leader(UnaryCall call, ByteString name) {
-        ApiError denied = contest.refusal(call.caller(), name);
-        if (denied != null) {
-            Contest.fail(call, denied);
+        if (!call.reauthorize(Contest.mayRead(name))) {
             return;
         }
+        call.reauthorizeBeforeResponse(Contest.mayRead(name));
         call.onReader(node, () -> {
             KeyValue leader = contest.leader(name);
             LeaderResponse response =
@@ -173,8 +166,7 @@ public final class ElectionService {
     }
 
     /** {@code Election.Observe}. */
-    RawCall.Listener observe(RawCall call, Http2Headers requestHeaders) {
-        Authority.Identity identity = authority.identify(call, requestHeaders);
-        return new ObserveCall(call, node, contest, this, identity);
+    RawCall.Listener observe(RawCall call, Authorization authorization) {
+        return new ObserveCall(call, node, contest, this, authorization);
     }
 }

@@ -88,6 +88,7 @@ final class HashService {
 
     /** Has the hash computed, unless the client goes away or the member ends, and answers. */
     private void answer(UnaryCall call, Function<BooleanSupplier, MessageLite> compute) {
+        call.reauthorizeBeforeResponse(Authorization.Check.NONE);
         AtomicBoolean gone = new AtomicBoolean();
         call.ifUnanswered(() -> gone.set(true));
         BooleanSupplier canceled = () -> gone.get() || node.isClosing();

@@ -7,6 +7,7 @@ package dev.nightjar.server.rpc;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.auth.Access;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.Node;
@@ -16,8 +17,6 @@ import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.util.ArrayDeque;
-import java.util.function.LongFunction;
-import org.jspecify.annotations.Nullable;
 
 /**
  * One stream of renewals. Owned by its loop.
@@ -42,7 +41,7 @@ final class KeepAliveStream implements RawCall.Listener {
     private final RenewalLog log;
     private final HeaderWriter headers;
     private final RequestObserver observer;
-    private final LongFunction<@Nullable ApiError> permission;
+    private final Authorization authorization;
     private final ArrayDeque<Answer> waiting = new ArrayDeque<>(0);
     private boolean halfClosed;
     private boolean ended;
@@ -68,18 +67,15 @@ final class KeepAliveStream implements RawCall.Listener {
         }
     }
 
-    /**
-     * @param log the loop's
-     * @param permission tells why the caller may not renew a lease, null if nothing is in the way
-     */
+    /** @param log the loop's */
     KeepAliveStream(
             RawCall call,
             Node node,
             RenewalLog log,
             HeaderWriter headers,
             RequestObserver observer,
-            LongFunction<@Nullable ApiError> permission) {
-        this.permission = permission;
+            Authorization authorization) {
+        this.authorization = authorization;
         this.call = call;
         this.node = node;
         this.log = log;
@@ -90,6 +86,9 @@ final class KeepAliveStream implements RawCall.Listener {
 
     @Override
     public void onMessage(ByteBuf message) {
+        if (refuses(Authorization.Check.NONE)) { // before anything is parsed
+            return;
+        }
         long id;
         try {
             id = LeaseKeepAliveRequest.parseFrom(message.nioBuffer()).getID();
@@ -97,9 +96,7 @@ final class KeepAliveStream implements RawCall.Listener {
             end(Messages.malformed(e));
             return;
         }
-        ApiError denied = permission.apply(id);
-        if (denied != null) {
-            end(Errors.status(denied));
+        if (refuses(mayRenew(id))) {
             return;
         }
         Answer answer = new Answer(id, node.store().publishedRevision());
@@ -110,6 +107,19 @@ final class KeepAliveStream implements RawCall.Listener {
             waiting.add(answer);
         }
         readIfUseful();
+    }
+
+    private static Authorization.Check mayRenew(long lease) {
+        return may -> may.checkLease(Access.WRITE, lease);
+    }
+
+    /** If so, the stream has ended, or the message will be delivered again after a read barrier. */
+    private boolean refuses(Authorization.Check check) {
+        ApiError denied = authorization.check(check);
+        if (denied != null && !authorization.retryAfterBarrier(false)) {
+            end(Errors.status(denied));
+        }
+        return denied != null;
     }
 
     /** @param recorded whether the log knows of this renewal, however long that took */
@@ -168,6 +178,12 @@ final class KeepAliveStream implements RawCall.Listener {
 
     private void again(Answer answer, boolean recorded) {
         if (ended) {
+            return;
+        }
+        // A renewal that has waited may find a lease, or keys, that were not there when it was authorized.
+        ApiError denied = recorded ? null : authorization.check(mayRenew(answer.id));
+        if (denied != null) {
+            end(Errors.status(denied));
             return;
         }
         renew(answer, recorded);

@@ -17,8 +17,6 @@ import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.apply.TxnCodec;
 import dev.nightjar.core.apply.TxnReader;
-import dev.nightjar.core.auth.Caller;
-import dev.nightjar.core.auth.RequestPermissions;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ReadEstimate;
 import dev.nightjar.server.node.Node;
@@ -28,10 +26,9 @@ import dev.nightjar.server.rpc.AnswerSizes.Expected;
 import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
-import io.netty.handler.codec.http2.Http2Headers;
 import java.io.IOException;
 import java.util.function.Consumer;
-import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -85,6 +82,9 @@ public final class KvService {
             call.finish(Messages.malformed(e));
             return;
         }
+        if (!admitWrite(call, body, put::check, may -> may.checkPut(put.key(), put.lease(), put.previous()))) {
+            return;
+        }
         long cost = RequestChecks.putCost(put.key().length, put.value().remaining());
         ApiError error = node.refusesForSpace(cost) ? ApiError.NO_SPACE : put.check();
         Expected expected = error == null && put.previous() ? sizes().expected(put.key()) : Expected.LITTLE;
@@ -96,6 +96,9 @@ public final class KvService {
         byte[] body = call.take(message);
         try {
             DeleteRangeRequest request = DeleteRangeRequest.parseFrom(body);
+            if (!admitWrite(call, body, () -> RequestChecks.check(request), may -> may.check(request))) {
+                return;
+            }
             ApiError error = RequestChecks.check(request);
             if (error == null && deleteLimit.isExceededBy(request, node.store())) {
                 error = ApiError.REQUEST_TOO_LARGE;
@@ -161,6 +164,10 @@ public final class KvService {
             request = TxnCodec.parse(body);
         } catch (IOException e) {
             call.finish(Messages.malformed(e));
+            return;
+        }
+        if (!RequestChecks.isReadOnly(request)
+                && !admitWrite(call, body, () -> RequestChecks.check(request, maxTxnOps), may -> may.check(request))) {
             return;
         }
         ApiError error = node.refusesForSpace(RequestChecks.cost(request))
@@ -231,32 +238,39 @@ public final class KvService {
     }
 
     /**
+     * Authorizes a write before it can raise the quota alarm or enter the log; apply checks it again. As in etcd, an
+     * invalid request is reported as such, whatever the user's permissions.
+     */
+    private boolean admitWrite(
+            UnaryCall call, byte[] body, Supplier<@Nullable ApiError> validation, Authorization.Check check) {
+        if (!authority.isEnabled()) {
+            return true;
+        }
+        ApiError invalid = validation.get();
+        if (invalid != null || maxSize.isExceededBy(body)) {
+            call.fail(invalid == null ? ApiError.REQUEST_TOO_LARGE : invalid);
+            return false;
+        }
+        return call.admitWrite(check);
+    }
+
+    /**
      * Reads what the caller may read. As this does not go through the log, what the caller may do is looked at again
      * when the answer is there.
      */
-    private void read(UnaryCall call, Function<RequestPermissions, @Nullable ApiError> check, Runnable read) {
-        if (!authority.view().enabled()) {
+    private void read(UnaryCall call, Authorization.Check check, Runnable read) {
+        if (call.admitRead(check)) {
+            call.reauthorizeBeforeResponse(may -> {
+                ApiError denied = check.apply(may);
+                return denied == null ? may.view().checkStillCurrent(may.caller()) : denied;
+            });
             read.run();
-            return;
-        }
-        ApiError denied = check.apply(authority.permissions(call.caller()));
-        if (denied == null) {
-            call.beforeAnswer(() -> authority.view().checkStillCurrent(call.caller()));
-            read.run();
-        } else {
-            call.fail(denied);
         }
     }
 
     /** {@code KV.RangeStream}. */
-    RawCall.Listener rangeStream(RawCall call, Http2Headers headers) {
-        Authority.Identity identity = authority.identify(call, headers);
-        return new RangeStreamCall(call, node, replies, maxSize.bytes(), request -> {
-            Caller caller = identity.caller();
-            return caller == null
-                    ? ApiError.INVALID_AUTH_TOKEN
-                    : authority.permissions(caller).check(request);
-        });
+    RawCall.Listener rangeStream(RawCall call, Authorization authorization) {
+        return new RangeStreamCall(call, node, replies, maxSize.bytes(), authorization);
     }
 
     private void write(UnaryCall call, CommandType type, byte[] body, @Nullable ApiError refused, Expected expected) {
@@ -277,6 +291,10 @@ public final class KvService {
     }
 
     private void submit(UnaryCall call, Write write, Consumer<Result> then) {
+        if (!call.reauthorize()) {
+            call.release();
+            return;
+        }
         long startNanos = System.nanoTime();
         PendingWrite pending =
                 new PendingWrite(write.type, write.body, call.raw().loop()) {

@@ -32,7 +32,6 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.EventLoop;
-import io.netty.handler.codec.http2.Http2Headers;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -120,7 +119,8 @@ public final class LeaseService {
         });
     }
 
-    private long freeId() {
+    /** A random id that no lease has. */
+    long freeId() {
         long id;
         do {
             id = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
@@ -130,7 +130,8 @@ public final class LeaseService {
 
     /** {@code Lease.LeaseRevoke}. */
     void revoke(UnaryCall call, ByteBuf message) {
-        if (call.parse(LeaseRevokeRequest.parser(), message) == null) {
+        LeaseRevokeRequest request = call.parse(LeaseRevokeRequest.parser(), message);
+        if (request == null || !call.admitWrite(may -> may.checkLease(Access.WRITE, request.getID()))) {
             return;
         }
         write(
@@ -169,10 +170,10 @@ public final class LeaseService {
         node.afterReadBarrier(
                 call.raw().loop(),
                 error -> { // another member may just have granted it
-                    if (error == null) {
-                        call.step(() -> timeToLive(call, request));
-                    } else {
+                    if (error != null) {
                         call.fail(withoutLeader(node, error));
+                    } else if (call.reauthorize()) {
+                        call.step(() -> timeToLive(call, request));
                     }
                 });
     }
@@ -193,9 +194,10 @@ public final class LeaseService {
             call.reply(Messages.frame(call.raw(), response.build()));
         } else {
             NavigableSet<byte[]> keys = new TreeSet<>(Arrays::compareUnsigned); // what is shown is what was checked
+            Caller caller = call.caller();
             Supplier<@Nullable ApiError> check = () -> {
                 keys.addAll(lease.keys());
-                return authority.permissions(call.caller()).checkLease(Access.READ, keys);
+                return authority.permissions(caller).checkLease(Access.READ, keys);
             };
             replyLong(call, check, () -> {
                 keys.forEach(key -> response.addKeys(UnsafeByteOperations.unsafeWrap(key)));
@@ -215,7 +217,12 @@ public final class LeaseService {
             return;
         }
         long bytes = (long) LISTED_BYTES * lessor.all().size();
-        call.raw().whenRoom(bytes, () -> replyLong(call, () -> mayReadAll(call.caller()), this::all));
+        call.raw().whenRoom(bytes, () -> {
+            if (call.reauthorize()) {
+                Caller caller = call.caller();
+                replyLong(call, () -> mayReadAll(caller), this::all);
+            }
+        });
     }
 
     /** Whoever sees a lease knows of its keys. */
@@ -246,6 +253,7 @@ public final class LeaseService {
 
     /** Has a reader thread make and encode an answer, unless the caller may not have it. */
     private void replyLong(UnaryCall call, Supplier<@Nullable ApiError> check, Supplier<MessageLite> response) {
+        call.reauthorizeBeforeResponse(Authorization.Check.NONE);
         call.onReader(node, () -> {
             ApiError denied = check.get();
             if (denied != null) {
@@ -257,18 +265,9 @@ public final class LeaseService {
     }
 
     /** {@code Lease.LeaseKeepAlive}. */
-    RawCall.Listener keepAlive(RawCall call, Http2Headers requestHeaders) {
-        Authority.Identity identity = authority.identify(call, requestHeaders);
+    RawCall.Listener keepAlive(RawCall call, Authorization authorization) {
         RenewalLog log = renewals.computeIfAbsent(
                 call.loop(), loop -> new RenewalLog(lessor, System::nanoTime, node::submit, loop));
-        return new KeepAliveStream(call, node, log, headers, observer, id -> refusal(identity, id));
-    }
-
-    /** Why a caller may not renew a lease, null if nothing is in the way. */
-    private @Nullable ApiError refusal(Authority.Identity identity, long lease) {
-        Caller caller = identity.caller();
-        return caller == null
-                ? ApiError.INVALID_AUTH_TOKEN
-                : authority.permissions(caller).checkLease(Access.WRITE, lease);
+        return new KeepAliveStream(call, node, log, headers, observer, authorization);
     }
 }

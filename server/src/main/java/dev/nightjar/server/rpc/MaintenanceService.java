@@ -38,15 +38,13 @@ public final class MaintenanceService {
     private static final long NO_QUOTA = -1;
 
     private final Node node;
-    private final Authority authority;
     private final HeaderWriter headers;
     private final HashService hashes;
     private final DowngradeService downgrades;
     private final SnapshotService snapshots;
 
-    public MaintenanceService(Node node, HeaderWriter headers, Authority authority) {
+    public MaintenanceService(Node node, HeaderWriter headers) {
         this.node = node;
-        this.authority = authority;
         this.headers = headers;
         this.hashes = new HashService(node, headers);
         this.downgrades = new DowngradeService(node, headers);
@@ -173,9 +171,7 @@ public final class MaintenanceService {
             return;
         }
         boolean looks = alarm.getAction() == AlarmRequest.AlarmAction.GET;
-        ApiError denied = looks ? null : authority.view().checkRoot(call.caller());
-        if (denied != null) {
-            call.fail(denied);
+        if (!looks && !call.admitWrite(may -> may.view().checkRoot(may.caller()))) {
             return;
         }
         node.submit(PendingWrite.of(

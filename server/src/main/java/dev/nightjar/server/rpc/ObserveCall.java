@@ -9,7 +9,6 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.api.v3electionpb.LeaderRequest;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.wire.RawCall;
@@ -35,17 +34,17 @@ final class ObserveCall implements RawCall.Listener {
     private final Node node;
     private final Contest contest;
     private final ElectionService service;
-    private final Authority.Identity identity;
+    private final Authorization authorization;
     private @Nullable ByteString name;
     private @Nullable KeyWatch watch;
     private boolean ended;
 
-    ObserveCall(RawCall call, Node node, Contest contest, ElectionService service, Authority.Identity identity) {
+    ObserveCall(RawCall call, Node node, Contest contest, ElectionService service, Authorization authorization) {
         this.call = call;
         this.node = node;
         this.contest = contest;
         this.service = service;
-        this.identity = identity;
+        this.authorization = authorization;
     }
 
     @Override
@@ -62,23 +61,22 @@ final class ObserveCall implements RawCall.Listener {
             return;
         }
         name = asked;
-        Caller caller = identity.caller();
-        if (caller == null) {
-            end(Errors.status(ApiError.INVALID_AUTH_TOKEN));
-            return;
-        }
-        ApiError denied = contest.refusal(caller, asked);
+        node.afterReadBarrier(call.loop(), error -> {
+            if (error != null) {
+                end(Status.UNKNOWN.withDescription(error.text()));
+            } else if (authorize(asked)) {
+                findLeader(asked);
+            }
+        });
+    }
+
+    /** Ends the call if the caller may not see the election. Each new leader is a new read, as in etcd. */
+    private boolean authorize(ByteString election) {
+        ApiError denied = authorization.check(Contest.mayRead(election));
         if (denied != null) {
-            end(Status.UNKNOWN.withDescription(denied.text()));
-        } else {
-            node.afterReadBarrier(call.loop(), error -> {
-                if (error == null) {
-                    findLeader(asked);
-                } else {
-                    end(Status.UNKNOWN.withDescription(error.text()));
-                }
-            });
+            end(authorization.status(denied));
         }
+        return denied == null;
     }
 
     private void findLeader(ByteString election) {
@@ -108,7 +106,7 @@ final class ObserveCall implements RawCall.Listener {
     }
 
     private void follow(ByteString election, @Nullable KeyValue leader, long revision) {
-        if (ended) {
+        if (ended || !authorize(election)) {
             return;
         }
         if (leader == null) {

@@ -20,7 +20,6 @@ import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,23 +41,16 @@ final class RangeStreamCall implements RawCall.Listener {
     private final KvReplies replies;
     private final PieceSize size;
     private final int pieceBytes;
-    private final Function<RangeRequest, @Nullable ApiError> permission;
+    private final Authorization authorization;
+    private Authorization.Check permission = Authorization.Check.NONE;
     private boolean requested;
     private boolean reading;
     private boolean ended;
     private @Nullable Progress progress;
 
-    /**
-     * @param pieceBytes what a piece should come to
-     * @param permission tells why the caller may not read this, null if nothing is in the way
-     */
-    RangeStreamCall(
-            RawCall call,
-            Node node,
-            KvReplies replies,
-            int pieceBytes,
-            Function<RangeRequest, @Nullable ApiError> permission) {
-        this.permission = permission;
+    /** @param pieceBytes what a piece should come to */
+    RangeStreamCall(RawCall call, Node node, KvReplies replies, int pieceBytes, Authorization authorization) {
+        this.authorization = authorization;
         this.call = call;
         this.node = node;
         this.replies = replies;
@@ -115,9 +107,14 @@ final class RangeStreamCall implements RawCall.Listener {
     }
 
     private void begin(RangeRequest request) {
-        ApiError denied = permission.apply(request);
+        permission = may -> may.check(request);
+        ApiError denied = authorization.check(permission);
         if (denied != null) {
-            finish(Errors.status(denied));
+            if (authorization.retryAfterBarrier(false)) {
+                requested = false;
+            } else {
+                finish(Errors.status(denied));
+            }
             return;
         }
         RangeQuery query = RangeQueries.of(request);
@@ -193,6 +190,11 @@ final class RangeStreamCall implements RawCall.Listener {
 
     private void send(Piece piece) {
         reading = false;
+        // The first chunk fixes the revision, possibly long after the request; later ones reveal nothing newer.
+        ApiError denied = progress != null && progress.count() < 0 ? authorization.check(permission) : null;
+        if (denied != null) {
+            finish(Errors.status(denied));
+        }
         if (ended) {
             piece.bytes().release();
             return;

@@ -9,6 +9,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.auth.Access;
 import dev.nightjar.core.watch.EventBatch;
 import dev.nightjar.core.watch.StalledClientException;
 import dev.nightjar.core.watch.WatchCreate;
@@ -26,7 +27,6 @@ import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.ArrayDeque;
 import java.util.Objects;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -65,9 +65,9 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     /**
      * Whom the stream has to do with besides the engine.
      *
-     * @param permission tells why the caller may not watch this, null if nothing is in the way; asked for each watcher
+     * @param authorization is checked for each new watcher
      */
-    record Outside(RequestObserver observer, Function<WatchCreate, @Nullable ApiError> permission) {}
+    record Outside(RequestObserver observer, Authorization authorization) {}
 
     /**
      * A response that is sent in parts, each a message of its own or a piece of one. Nothing else is sent meanwhile.
@@ -119,10 +119,11 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     }
 
     private void create(WatchCreate create) {
-        ApiError refusal = outside.permission.apply(create);
+        ApiError refusal = outside.authorization.check(
+                may -> may.view().checkKeys(may.caller(), Access.READ, create.key(), create.rangeEnd()));
         if (refusal == null) {
             stream.create(create);
-        } else {
+        } else if (!outside.authorization.retryAfterBarrier(false)) {
             stream.refuse(Errors.text(refusal));
         }
     }

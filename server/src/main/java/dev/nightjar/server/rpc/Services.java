@@ -4,10 +4,18 @@
  */
 package dev.nightjar.server.rpc;
 
+import static dev.nightjar.server.rpc.AccessPolicy.ANYONE;
+import static dev.nightjar.server.rpc.AccessPolicy.LOCK;
+import static dev.nightjar.server.rpc.AccessPolicy.LOCK_WITH_LEASE;
+import static dev.nightjar.server.rpc.AccessPolicy.LOGIN;
+import static dev.nightjar.server.rpc.AccessPolicy.ROOT;
+import static dev.nightjar.server.rpc.AccessPolicy.ROOT_MAINTENANCE;
+import static dev.nightjar.server.rpc.AccessPolicy.ROOT_PROPOSAL;
+import static dev.nightjar.server.rpc.AccessPolicy.USER;
+import static dev.nightjar.server.rpc.AccessPolicy.USER_PROPOSAL;
+
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.AuthChange;
-import dev.nightjar.core.auth.Caller;
-import dev.nightjar.server.rpc.Authority.Need;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import io.grpc.Metadata;
@@ -15,8 +23,6 @@ import io.netty.handler.codec.http2.Http2Headers;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.Objects;
-import java.util.function.BiFunction;
 
 /** All methods that are served at the level of bytes, by their full names. Built once at the start. */
 public final class Services {
@@ -44,117 +50,104 @@ public final class Services {
     }
 
     public Services add(KvService kv) {
-        unary("etcdserverpb.KV/Range", Need.NOTHING, kv::range);
-        stream("etcdserverpb.KV/RangeStream", kv::rangeStream);
-        unary("etcdserverpb.KV/Put", Need.NOTHING, kv::put);
-        unary("etcdserverpb.KV/DeleteRange", Need.NOTHING, kv::deleteRange);
-        unary("etcdserverpb.KV/Txn", Need.NOTHING, kv::txn);
-        unary("etcdserverpb.KV/Compact", Need.ROOT, kv::compact);
+        unary("etcdserverpb.KV/Range", USER, kv::range);
+        serverStream("etcdserverpb.KV/RangeStream", USER, kv::rangeStream);
+        unary("etcdserverpb.KV/Put", USER, kv::put);
+        unary("etcdserverpb.KV/DeleteRange", USER, kv::deleteRange);
+        unary("etcdserverpb.KV/Txn", ANYONE, (call, message) -> {
+            // etcd serves an empty transaction to anonymous callers. Any other one is refused before it is parsed.
+            if (!message.isReadable() || call.admitRead(may -> may.view().checkUser(may.caller()))) {
+                kv.txn(call, message);
+            }
+        });
+        unary("etcdserverpb.KV/Compact", ROOT_PROPOSAL, kv::compact);
         return this;
     }
 
     public Services add(WatchServer watch) {
-        stream("etcdserverpb.Watch/Watch", watch::watch);
+        bidirectional("etcdserverpb.Watch/Watch", watch::watch);
         return this;
     }
 
     public Services add(LeaseService lease) {
-        unary("etcdserverpb.Lease/LeaseGrant", Need.USER, lease::grant);
-        unary("etcdserverpb.Lease/LeaseRevoke", Need.USER, lease::revoke);
-        stream("etcdserverpb.Lease/LeaseKeepAlive", lease::keepAlive);
-        unary("etcdserverpb.Lease/LeaseTimeToLive", Need.USER, lease::timeToLive);
-        unary("etcdserverpb.Lease/LeaseLeases", Need.USER, lease::leases);
+        unary("etcdserverpb.Lease/LeaseGrant", USER_PROPOSAL, lease::grant);
+        unary("etcdserverpb.Lease/LeaseRevoke", USER, lease::revoke);
+        bidirectional("etcdserverpb.Lease/LeaseKeepAlive", lease::keepAlive);
+        unary("etcdserverpb.Lease/LeaseTimeToLive", USER, lease::timeToLive);
+        unary("etcdserverpb.Lease/LeaseLeases", USER, lease::leases);
         return this;
     }
 
     public Services add(LockService lock) {
-        unary("v3lockpb.Lock/Lock", Need.NOTHING, lock::lock);
-        unary("v3lockpb.Lock/Unlock", Need.NOTHING, lock::unlock);
+        unary("v3lockpb.Lock/Lock", LOCK_WITH_LEASE, lock::lock);
+        unary("v3lockpb.Lock/Unlock", LOCK, lock::unlock);
         return this;
     }
 
     public Services add(ElectionService election) {
-        unary("v3electionpb.Election/Campaign", Need.NOTHING, election::campaign);
-        unary("v3electionpb.Election/Proclaim", Need.NOTHING, election::proclaim);
-        unary("v3electionpb.Election/Leader", Need.NOTHING, election::leader);
-        stream("v3electionpb.Election/Observe", election::observe);
-        unary("v3electionpb.Election/Resign", Need.NOTHING, election::resign);
+        unary("v3electionpb.Election/Campaign", LOCK_WITH_LEASE, election::campaign);
+        unary("v3electionpb.Election/Proclaim", LOCK_WITH_LEASE, election::proclaim);
+        unary("v3electionpb.Election/Leader", LOCK, election::leader);
+        serverStream("v3electionpb.Election/Observe", LOCK, election::observe);
+        unary("v3electionpb.Election/Resign", LOCK, election::resign);
         return this;
     }
 
     public Services add(AuthService auth) {
-        unary("etcdserverpb.Auth/AuthEnable", Need.ROOT, auth.change(AuthChange.ENABLE));
-        unary("etcdserverpb.Auth/AuthDisable", Need.ROOT, auth.change(AuthChange.DISABLE));
-        unary("etcdserverpb.Auth/AuthStatus", Need.NOTHING, auth::status);
-        withoutCredentials("etcdserverpb.Auth/Authenticate", auth::authenticate);
-        unary("etcdserverpb.Auth/UserAdd", Need.ROOT, auth::addUser);
-        unary("etcdserverpb.Auth/UserGet", Need.NOTHING, auth::user);
-        unary("etcdserverpb.Auth/UserList", Need.ROOT, auth::users);
-        unary("etcdserverpb.Auth/UserDelete", Need.ROOT, auth.change(AuthChange.USER_DELETE));
-        unary("etcdserverpb.Auth/UserChangePassword", Need.ROOT, auth::changePassword);
-        unary("etcdserverpb.Auth/UserGrantRole", Need.ROOT, auth.change(AuthChange.USER_GRANT_ROLE));
-        unary("etcdserverpb.Auth/UserRevokeRole", Need.ROOT, auth.change(AuthChange.USER_REVOKE_ROLE));
-        unary("etcdserverpb.Auth/RoleAdd", Need.ROOT, auth.change(AuthChange.ROLE_ADD));
-        unary("etcdserverpb.Auth/RoleGet", Need.NOTHING, auth::role);
-        unary("etcdserverpb.Auth/RoleList", Need.ROOT, auth::roles);
-        unary("etcdserverpb.Auth/RoleDelete", Need.ROOT, auth.change(AuthChange.ROLE_DELETE));
-        unary("etcdserverpb.Auth/RoleGrantPermission", Need.ROOT, auth.change(AuthChange.ROLE_GRANT_PERMISSION));
-        unary("etcdserverpb.Auth/RoleRevokePermission", Need.ROOT, auth.change(AuthChange.ROLE_REVOKE_PERMISSION));
+        unary("etcdserverpb.Auth/AuthEnable", ROOT_PROPOSAL, auth.change(AuthChange.ENABLE));
+        unary("etcdserverpb.Auth/AuthDisable", ROOT_PROPOSAL, auth.change(AuthChange.DISABLE));
+        unary("etcdserverpb.Auth/AuthStatus", ANYONE, auth::status);
+        unary("etcdserverpb.Auth/Authenticate", LOGIN, auth::authenticate);
+        unary("etcdserverpb.Auth/UserAdd", ROOT_PROPOSAL, auth::addUser);
+        unary("etcdserverpb.Auth/UserGet", USER, auth::user);
+        unary("etcdserverpb.Auth/UserList", ROOT, auth::users);
+        unary("etcdserverpb.Auth/UserDelete", ROOT_PROPOSAL, auth.change(AuthChange.USER_DELETE));
+        unary("etcdserverpb.Auth/UserChangePassword", ROOT_PROPOSAL, auth::changePassword);
+        unary("etcdserverpb.Auth/UserGrantRole", ROOT_PROPOSAL, auth.change(AuthChange.USER_GRANT_ROLE));
+        unary("etcdserverpb.Auth/UserRevokeRole", ROOT_PROPOSAL, auth.change(AuthChange.USER_REVOKE_ROLE));
+        unary("etcdserverpb.Auth/RoleAdd", ROOT_PROPOSAL, auth.change(AuthChange.ROLE_ADD));
+        unary("etcdserverpb.Auth/RoleGet", USER, auth::role);
+        unary("etcdserverpb.Auth/RoleList", ROOT, auth::roles);
+        unary("etcdserverpb.Auth/RoleDelete", ROOT_PROPOSAL, auth.change(AuthChange.ROLE_DELETE));
+        unary("etcdserverpb.Auth/RoleGrantPermission", ROOT_PROPOSAL, auth.change(AuthChange.ROLE_GRANT_PERMISSION));
+        unary("etcdserverpb.Auth/RoleRevokePermission", ROOT_PROPOSAL, auth.change(AuthChange.ROLE_REVOKE_PERMISSION));
         return this;
     }
 
     public Services add(MaintenanceService maintenance) {
         HashService hashes = maintenance.hashes();
-        unary("etcdserverpb.Maintenance/Status", Need.USER, maintenance::status);
-        unary("etcdserverpb.Maintenance/Alarm", Need.USER, maintenance::alarm);
-        unary("etcdserverpb.Maintenance/Hash", Need.ROOT, hashes::hash);
-        unary("etcdserverpb.Maintenance/HashKV", Need.ROOT, hashes::hashKv);
-        unary("etcdserverpb.Maintenance/Defragment", Need.ROOT, maintenance::defragment);
-        unary("etcdserverpb.Maintenance/MoveLeader", Need.ROOT, maintenance::moveLeader);
-        unary("etcdserverpb.Maintenance/Downgrade", Need.ROOT, maintenance.downgrades()::downgrade);
-        SnapshotService snapshots = maintenance.snapshots();
-        guarded(
-                "etcdserverpb.Maintenance/Snapshot",
-                true,
-                permitted(Need.ROOT, (call, caller) -> snapshots.snapshot(call)));
+        unary("etcdserverpb.Maintenance/Status", USER, maintenance::status);
+        unary("etcdserverpb.Maintenance/Alarm", USER_PROPOSAL, maintenance::alarm);
+        unary("etcdserverpb.Maintenance/Hash", ROOT_MAINTENANCE, hashes::hash);
+        unary("etcdserverpb.Maintenance/HashKV", ROOT_MAINTENANCE, hashes::hashKv);
+        unary("etcdserverpb.Maintenance/Defragment", ROOT_MAINTENANCE, maintenance::defragment);
+        unary("etcdserverpb.Maintenance/MoveLeader", ROOT_MAINTENANCE, maintenance::moveLeader);
+        unary("etcdserverpb.Maintenance/Downgrade", ROOT_PROPOSAL, maintenance.downgrades()::downgrade);
+        serverStream("etcdserverpb.Maintenance/Snapshot", ROOT_MAINTENANCE, maintenance.snapshots()::snapshot);
         return this;
     }
 
     public Services add(ClusterService cluster) {
-        unary("etcdserverpb.Cluster/MemberList", Need.USER, cluster::memberList);
-        unary("etcdserverpb.Cluster/MemberAdd", Need.ROOT, cluster::memberAdd);
-        unary("etcdserverpb.Cluster/MemberRemove", Need.ROOT, cluster::memberRemove);
-        unary("etcdserverpb.Cluster/MemberUpdate", Need.ROOT, cluster::memberUpdate);
-        unary("etcdserverpb.Cluster/MemberPromote", Need.ROOT, cluster::memberPromote);
+        unary("etcdserverpb.Cluster/MemberList", USER, cluster::memberList);
+        unary("etcdserverpb.Cluster/MemberAdd", ROOT_PROPOSAL, cluster::memberAdd);
+        unary("etcdserverpb.Cluster/MemberRemove", ROOT_PROPOSAL, cluster::memberRemove);
+        unary("etcdserverpb.Cluster/MemberUpdate", ROOT_PROPOSAL, cluster::memberUpdate);
+        unary("etcdserverpb.Cluster/MemberPromote", ROOT_PROPOSAL, cluster::memberPromote);
         return this;
     }
 
-    private void unary(String method, Need need, UnaryCall.Handler handler) {
+    private void unary(String method, AccessPolicy policy, UnaryCall.Handler handler) {
         CallLog log = CallLog.of(method, slow);
-        guarded(method, false, permitted(need, (call, caller) -> new UnaryCall(call, caller, handler).toldTo(log)));
+        AuthorizedCall.Handler start = (call, authorization) -> new UnaryCall(call, authorization, handler).toldTo(log);
+        guarded(method, false, AuthorizedCall.singleRequest(authority, policy, start));
     }
 
-    /** Lets those begin whom the method is open to. */
-    private RawHandler permitted(Need need, BiFunction<RawCall, Caller, RawCall.Listener> begin) {
-        return (call, headers) -> {
-            Caller caller = authority.identify(call, headers).caller();
-            ApiError refused = caller == null ? ApiError.INVALID_AUTH_TOKEN : authority.check(need, caller);
-            if (caller == null || refused != null) {
-                call.finish(Errors.status(Objects.requireNonNull(refused)), new Metadata());
-                return RawCall.Listener.DEAF;
-            }
-            return begin.apply(call, caller);
-        };
+    private void serverStream(String method, AccessPolicy policy, AuthorizedCall.Handler handler) {
+        guarded(method, true, AuthorizedCall.singleRequest(authority, policy, handler));
     }
 
-    /** For a call that is made to get credentials: those that come with it may be void. */
-    private void withoutCredentials(String method, UnaryCall.Handler handler) {
-        CallLog log = CallLog.of(method, slow);
-        guarded(method, false, (call, headers) -> new UnaryCall(call, Caller.ANONYMOUS, handler).toldTo(log));
-    }
-
-    private void stream(String method, RawHandler handler) {
-        guarded(method, true, handler);
+    private void bidirectional(String method, AuthorizedCall.Handler handler) {
+        guarded(method, true, AuthorizedCall.bidirectional(authority, handler));
     }
 
     private void guarded(String method, boolean stream, RawHandler handler) {

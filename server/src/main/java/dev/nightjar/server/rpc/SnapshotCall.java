@@ -72,6 +72,7 @@ final class SnapshotCall implements RawCall.Listener {
     }
 
     private final RawCall call;
+    private final Authorization authorization;
     private final Executor readers;
     private final Supplier<StoreBackup> source;
     private final PiecedReply.Pace pace;
@@ -102,12 +103,14 @@ final class SnapshotCall implements RawCall.Listener {
      */
     SnapshotCall(
             RawCall call,
+            Authorization authorization,
             Executor readers,
             Supplier<StoreBackup> source,
             PiecedReply.Pace pace,
             BooleanSupplier othersWait,
             Ending ending) {
         this.call = call;
+        this.authorization = authorization;
         this.readers = readers;
         this.source = source;
         this.pace = pace;
@@ -190,7 +193,15 @@ final class SnapshotCall implements RawCall.Listener {
 
     private Runnable take() {
         backup = source.get();
-        return () -> work(this::measure);
+        return () -> {
+            // The call may have waited for a reader thread. From here on the content is fixed.
+            ApiError denied = authorization.check(Authorization.Check.NONE);
+            if (denied == null) {
+                work(this::measure);
+            } else {
+                finish(Errors.status(denied));
+            }
+        };
     }
 
     private StoreBackup taken() {

@@ -23,7 +23,7 @@ final class SnapshotService {
         this.node = node;
     }
 
-    RawCall.Listener snapshot(RawCall call) {
+    RawCall.Listener snapshot(RawCall call, Authorization authorization) {
         if (running.incrementAndGet() > MOST_AT_ONCE) {
             running.decrementAndGet();
             call.finish(Errors.status(ApiError.TOO_MANY_REQUESTS), new Metadata());
@@ -31,6 +31,7 @@ final class SnapshotService {
         }
         return new SnapshotCall(
                 call,
+                authorization,
                 node.readers(),
                 () -> StoreBackup.take(node.store(), node.registries(), System.nanoTime()),
                 PiecedReply.Pace.DEFAULT,

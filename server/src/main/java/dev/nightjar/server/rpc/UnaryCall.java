@@ -44,7 +44,7 @@ final class UnaryCall implements RawCall.Listener {
     private static final byte[] NOTHING = {};
 
     private final RawCall call;
-    private final Caller caller;
+    private final Authorization authorization;
     private final Handler handler;
     private @Nullable CallLog log;
     private long startNanos;
@@ -54,11 +54,11 @@ final class UnaryCall implements RawCall.Listener {
     private @Nullable Runnable whenUnanswered;
     private @Nullable PiecedReply pieces;
     private @Nullable Runnable held;
-    private @Nullable Supplier<@Nullable ApiError> lastCheck;
+    private Authorization.@Nullable Check lastCheck;
 
-    UnaryCall(RawCall call, Caller caller, Handler handler) {
+    UnaryCall(RawCall call, Authorization authorization, Handler handler) {
         this.call = call;
-        this.caller = caller;
+        this.authorization = authorization;
         this.handler = handler;
     }
 
@@ -134,24 +134,56 @@ final class UnaryCall implements RawCall.Listener {
         }
     }
 
-    /** Who calls. */
+    /** Who calls, as of the last authorization. */
     Caller caller() {
-        return caller;
+        return authorization.caller();
     }
 
-    /** Has an answer that is ready held back if the check finds an error then, which is sent in its place. */
-    void beforeAnswer(Supplier<@Nullable ApiError> check) {
+    /**
+     * Authorizes a write before the handler has acted on it. If this returns false the handler has to return: either
+     * the call has failed, or the request will be handled again after a read barrier.
+     */
+    boolean admitWrite(Authorization.Check check) {
+        return admit(check, true);
+    }
+
+    /** Like {@link #admitWrite}, for a request that can be refused without a quorum. */
+    boolean admitRead(Authorization.Check check) {
+        return admit(check, false);
+    }
+
+    private boolean admit(Authorization.Check check, boolean needsQuorum) {
+        ApiError error = authorization.check(check);
+        if (error != null && authorization.retryAfterBarrier(needsQuorum)) {
+            requested = false;
+        } else if (error != null) {
+            finish(authorization.status(error));
+        }
+        return error == null;
+    }
+
+    /** Authorizes the call again after it has waited. Fails the call and returns false if it may not go on. */
+    boolean reauthorize(Authorization.Check check) {
+        ApiError error = authorization.check(check);
+        if (error != null) {
+            finish(authorization.status(error));
+        }
+        return error == null;
+    }
+
+    /** The same for the method's policy alone. */
+    boolean reauthorize() {
+        return reauthorize(Authorization.Check.NONE);
+    }
+
+    /** Authorizes a read again when its response is ready, as it may have waited in a queue. */
+    void reauthorizeBeforeResponse(Authorization.Check check) {
         lastCheck = check;
     }
 
     /** Whether the answer may go; if not, the error is sent. */
     private boolean mayAnswer() {
-        Supplier<@Nullable ApiError> check = lastCheck;
-        ApiError error = check == null ? null : check.get();
-        if (error != null) {
-            fail(error);
-        }
-        return error == null;
+        return lastCheck == null || reauthorize(lastCheck);
     }
 
     @Override
@@ -230,7 +262,7 @@ final class UnaryCall implements RawCall.Listener {
         }
     }
 
-    /** Goes on when everything acknowledged before can be read, or fails. */
+    /** Goes on when everything acknowledged before can be read and the caller is still authorized, or fails. */
     void afterReadBarrier(Node node, Runnable read) {
         long askedNanos = isTraced() ? System.nanoTime() : 0;
         node.afterReadBarrier(call.loop(), error -> {
@@ -239,7 +271,7 @@ final class UnaryCall implements RawCall.Listener {
             }
             if (error != null) {
                 fail(error);
-            } else {
+            } else if (reauthorize()) {
                 step(read);
             }
         });

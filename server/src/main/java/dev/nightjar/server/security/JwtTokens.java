@@ -29,7 +29,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Signed tokens that say themselves whose they are. Any thread. The members remember nothing of them: a token is good
- * until it runs out, and opens keys until the auth revision in it is old.
+ * until it runs out or {@link dev.nightjar.core.auth.AuthView#checkNotRevoked} refuses it, and opens keys until the auth
+ * revision in it is old.
  *
  * <p>To check a signature takes up to a millisecond, too long for each request, so tokens that were good are known for
  * as long as the keys stay.

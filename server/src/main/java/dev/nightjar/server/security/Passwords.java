@@ -32,6 +32,8 @@ public final class Passwords {
     /** Bcrypt looks at no more. */
     static final int MOST_BYTES = 72;
 
+    private static final int MAX_LOGGED_NAME = 256;
+
     private static final Logger LOG = LoggerFactory.getLogger(Passwords.class);
 
     private final int cost;
@@ -87,6 +89,21 @@ public final class Passwords {
                     () -> next.accept(Base64.getEncoder().encodeToString(Bcrypt.hash(cost, random.get(), bytes))),
                     refused);
         }
+    }
+
+    /**
+     * Returns the request without what cannot affect {@link #check}, so that a queued login holds little memory:
+     * bcrypt ignores the end of a long password, and the name of an unknown user is only logged.
+     */
+    public static AuthenticateRequest trim(AuthView view, AuthenticateRequest request) {
+        String name = request.getName();
+        boolean known = view.passwordHash(name) != null;
+        // The empty name is never a user's, whereas a prefix of a long name may be.
+        return AuthenticateRequest.newBuilder()
+                .setName(known || name.length() <= MAX_LOGGED_NAME ? name : "")
+                .setPassword(request.getPassword()
+                        .substring(0, Math.min(request.getPassword().length(), MOST_BYTES + 1)))
+                .build();
     }
 
     /**

@@ -107,6 +107,18 @@ final class SimpleTokens implements Tokens {
         return new Caller(login.user, authRevision);
     }
 
+    @Override
+    public long loginIndex(String token) {
+        if (token.indexOf('.') != PREFIX_LETTERS) {
+            return 0;
+        }
+        try {
+            return Long.parseLong(token, PREFIX_LETTERS + 1, token.length(), 10);
+        } catch (NumberFormatException e) {
+            return 0;
+        }
+    }
+
     int size() {
         return logins.size();
     }

@@ -72,6 +72,11 @@ public sealed interface Tokens extends LoginObserver permits SimpleTokens, JwtTo
     @Nullable
     Caller caller(String token, long authRevision);
 
+    /** The log index of the login that a token claims to come from, 0 if it has none. Not authenticated. */
+    default long loginIndex(String token) {
+        return 0;
+    }
+
     /** To be called once a second, on a thread that may read files. */
     void maintain();
 }

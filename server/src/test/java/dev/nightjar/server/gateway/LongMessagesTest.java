@@ -62,7 +62,8 @@ class LongMessagesTest {
                         Map.of(RANGE, (call, headers) -> new Range(call)),
                         new WireObserver() {},
                         MESSAGE_LIMIT,
-                        handedOn::add))
+                        handedOn::add,
+                        () -> false))
                 .start();
     }
 

@@ -7,7 +7,6 @@ package dev.nightjar.server.rpc;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.ApiError;
-import dev.nightjar.core.auth.Caller;
 import io.grpc.Status;
 import io.netty.channel.DefaultEventLoop;
 import java.util.ArrayList;
@@ -31,7 +30,7 @@ final class AnswerGateTest {
     }
 
     private UnaryCall call() {
-        return new UnaryCall(fake, Caller.ANONYMOUS, (unary, request) -> {});
+        return new UnaryCall(fake, NoAuth.INSTANCE, (unary, request) -> {});
     }
 
     private UnaryCall ask(String name, long bytes) throws Exception {

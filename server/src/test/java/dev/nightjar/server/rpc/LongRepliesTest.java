@@ -57,7 +57,7 @@ final class LongRepliesTest {
 
     private final DefaultEventLoop loop = new DefaultEventLoop();
     private final FakeCall fake = new FakeCall(loop);
-    private final UnaryCall call = new UnaryCall(fake, Caller.ANONYMOUS, (unary, request) -> {});
+    private final UnaryCall call = new UnaryCall(fake, NoAuth.INSTANCE, (unary, request) -> {});
     private final AnswerBudget budget = new AnswerBudget(1 << 20);
     private volatile boolean readersBusy;
     private volatile boolean isDone;

@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.core.apply.AnswerBudget;
-import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.core.mvcc.RangeQuery;
@@ -42,7 +41,7 @@ final class PiecedReplyTest {
 
     private final DefaultEventLoop loop = new DefaultEventLoop();
     private final FakeCall fake = new FakeCall(loop);
-    private final UnaryCall call = new UnaryCall(fake, Caller.ANONYMOUS, (unary, request) -> {});
+    private final UnaryCall call = new UnaryCall(fake, NoAuth.INSTANCE, (unary, request) -> {});
     private final Queue<Runnable> reads = new ArrayDeque<>();
     private final KvReplies replies = new KvReplies(new HeaderWriter(1, 2, () -> 3));
     private MvccStore store;

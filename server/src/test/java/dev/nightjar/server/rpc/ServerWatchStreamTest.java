@@ -69,7 +69,7 @@ final class ServerWatchStreamTest {
                 buffers,
                 shard,
                 new WatcherQuota(10),
-                new ServerWatchStream.Outside(new DeafObserver(), create -> null));
+                new ServerWatchStream.Outside(new DeafObserver(), NoAuth.INSTANCE));
         WatchRequest request = WatchRequest.newBuilder()
                 .setCreateRequest(WatchCreateRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)))
                 .build();

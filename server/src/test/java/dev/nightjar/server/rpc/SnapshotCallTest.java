@@ -73,6 +73,7 @@ final class SnapshotCallTest {
     private SnapshotCall call(PiecedReply.Pace pace) {
         return new SnapshotCall(
                 fake,
+                NoAuth.INSTANCE,
                 task -> {
                     if (readersBusy) {
                         throw new RejectedExecutionException("busy");
@@ -212,6 +213,7 @@ final class SnapshotCallTest {
         FakeCall other = new FakeCall(loop);
         SnapshotCall refused = new SnapshotCall(
                 other,
+                NoAuth.INSTANCE,
                 task -> {
                     throw new RejectedExecutionException("busy");
                 },

@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.api.etcdserverpb.PutResponse;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.core.auth.Caller;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -21,7 +20,7 @@ final class UnaryCallTest {
     private final FakeCall fake = new FakeCall();
     private final List<Integer> handled = new ArrayList<>();
     private final UnaryCall call =
-            new UnaryCall(fake, Caller.ANONYMOUS, (unary, request) -> handled.add(request.readableBytes()));
+            new UnaryCall(fake, NoAuth.INSTANCE, (unary, request) -> handled.add(request.readableBytes()));
 
     private static ByteBuf bytes(int count) {
         return Unpooled.wrappedBuffer(new byte[count]);
@@ -89,7 +88,7 @@ final class UnaryCallTest {
         assertThat(heard).containsExactly("failed");
         call.onCancel(Status.CANCELLED);
         assertThat(heard).hasSize(1);
-        UnaryCall answered = new UnaryCall(fake, Caller.ANONYMOUS, (itself, request) -> {});
+        UnaryCall answered = new UnaryCall(fake, NoAuth.INSTANCE, (itself, request) -> {});
         answered.ifUnanswered(() -> heard.add("answered"));
         answered.reply(answer());
         answered.onCancel(Status.CANCELLED);

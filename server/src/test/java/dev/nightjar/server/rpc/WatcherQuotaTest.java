@@ -85,11 +85,12 @@ final class WatcherQuotaTest {
                 PeerNetwork.none(),
                 NodeObservers.NONE);
         HeaderWriter headers = new HeaderWriter(3, 5, node::term);
+        WatchServer watches = new WatchServer(node, headers, new DeafObserver());
         port = WireServer.builder(loops)
                 .listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
                 .raw(
                         WatchGrpc.getWatchMethod().getFullMethodName(),
-                        new WatchServer(node, headers, Authorities.of(node), new DeafObserver())::watch)
+                        (call, metadata) -> watches.watch(call, NoAuth.INSTANCE))
                 .start();
     }
 

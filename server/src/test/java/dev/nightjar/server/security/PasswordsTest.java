@@ -91,10 +91,21 @@ class PasswordsTest {
                 .build();
     }
 
+    @Test
+    void a_queued_login_keeps_little_of_a_large_request() {
+        AuthenticateRequest large = login("n".repeat(1 << 20), "p".repeat(1 << 20));
+        assertThat(Passwords.trim(auth.view(), large).getSerializedSize()).isLessThan(100);
+    }
+
     private boolean accepts(String name, String password) {
         boolean[] accepted = {false};
         int before = refused.size();
-        passwords.check(auth.view(), login(name, password), () -> false, () -> accepted[0] = true, refused::add);
+        passwords.check(
+                auth.view(),
+                Passwords.trim(auth.view(), login(name, password)),
+                () -> false,
+                () -> accepted[0] = true,
+                refused::add);
         assertThat(refused).hasSize(before + (accepted[0] ? 0 : 1));
         return accepted[0];
     }

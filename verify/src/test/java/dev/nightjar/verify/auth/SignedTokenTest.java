@@ -85,7 +85,11 @@ class SignedTokenTest {
             var _ = root.auth().authDisable(AuthDisableRequest.getDefaultInstance());
             var _ = api.auth().authEnable(AuthEnableRequest.getDefaultInstance());
             Refusals.assertCannotRead(root, "a", OLD);
-            assertThat(root.grant(100)).isPositive();
+            if (fresh.kind().isEtcd()) { // which accepts an old token for everything but keys
+                assertThat(root.grant(100)).isPositive();
+            } else {
+                assertThatThrownBy(() -> root.grant(100)).hasMessage(OLD);
+            }
         }
     }
 

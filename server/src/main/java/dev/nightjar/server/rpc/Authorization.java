@@ -1,0 +1,43 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc;
+
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.auth.Caller;
+import dev.nightjar.core.auth.RequestPermissions;
+import io.grpc.Status;
+import org.jspecify.annotations.Nullable;
+
+/** How a handler checks the caller of its call. Used on the call's event loop. */
+interface Authorization {
+    /** What a request needs beyond the {@link AccessPolicy} of its method. */
+    @FunctionalInterface
+    interface Check {
+        Check NONE = permissions -> null;
+
+        /** Returns null if the request is permitted. */
+        @Nullable
+        ApiError apply(RequestPermissions permissions);
+    }
+
+    /** Authenticates the caller again, then applies the method's policy and the check; null if all pass. */
+    @Nullable
+    ApiError check(Check check);
+
+    /** The caller as of the last {@link #check}. */
+    Caller caller();
+
+    /**
+     * Asks for the message that is being handled to be delivered again after a read barrier, because the member may not
+     * have applied a permission yet. The handler must not have acted on the message.
+     *
+     * @param needsQuorum whether the call is to fail if the barrier does
+     * @return false if the denial is final
+     */
+    boolean retryAfterBarrier(boolean needsQuorum);
+
+    /** The status that the method reports for an error of {@link #check}. */
+    Status status(ApiError error);
+}

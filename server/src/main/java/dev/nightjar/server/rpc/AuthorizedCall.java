@@ -1,0 +1,330 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc;
+
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.auth.AuthView;
+import dev.nightjar.core.auth.Caller;
+import dev.nightjar.server.rpc.AccessPolicy.Freshness;
+import dev.nightjar.server.rpc.AuthBarrier.Wait;
+import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.RawHandler;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.netty.handler.codec.http2.Http2Headers;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stands between the transport and the handler of a call, and authorizes each message before the handler parses it.
+ * Owned by the call's event loop.
+ *
+ * <p>This member may be behind the one that acknowledged a login or a change of permissions. A message therefore waits
+ * for at most one read barrier, and is checked again after it, if
+ *
+ * <ul>
+ *   <li>the member's own state would refuse it,
+ *   <li>its token comes from a login that has not been applied here, or
+ *   <li>the method's {@link AccessPolicy} does not accept the member's own state.
+ * </ul>
+ *
+ * Reading is paused meanwhile, so a call holds one message at most. Calls with a single request are also checked when
+ * their headers arrive, which refuses most unauthenticated callers before their message is assembled. Bidirectional
+ * streams are never refused here: their handlers report errors per message, as etcd does.
+ */
+final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, Authorization {
+    private static final Logger LOG = LoggerFactory.getLogger(AuthorizedCall.class);
+
+    /** Starts the handler of a call. */
+    @FunctionalInterface
+    interface Handler {
+        RawCall.Listener start(RawCall call, Authorization authorization);
+    }
+
+    private final RawCall transport;
+    private final Authority authority;
+    private final CallCredentials credentials;
+    private final AccessPolicy policy;
+    private final boolean bidirectional;
+    private final Handler handler;
+    private @Nullable Listener listener;
+    private Caller caller = Caller.ANONYMOUS;
+    private Barrier barrier = Barrier.NOT_STARTED;
+    private @Nullable ApiError barrierError;
+
+    /** Whether the current message fails if its barrier does. */
+    private boolean needsQuorum;
+
+    /** The message that waits; a heap copy, so that it pins no network buffer. */
+    private byte @Nullable [] held;
+
+    private boolean paused;
+    private boolean delivering;
+    private boolean retry;
+    private boolean handlerReads = true;
+    private boolean halfClosePending;
+    private boolean ended;
+
+    /** The state of the barrier for the current message, or for the headers. */
+    private enum Barrier {
+        NOT_STARTED,
+        PENDING,
+        DONE
+    }
+
+    private AuthorizedCall(
+            RawCall call,
+            Http2Headers headers,
+            Authority authority,
+            AccessPolicy policy,
+            boolean bidirectional,
+            Handler handler) {
+        super(call);
+        this.transport = call;
+        this.authority = authority;
+        this.credentials = authority.credentials(call, headers, policy);
+        this.policy = policy;
+        this.bidirectional = bidirectional;
+        this.handler = handler;
+    }
+
+    /** For a method with one request message. The handler starts when that is authorized. */
+    static RawHandler singleRequest(Authority authority, AccessPolicy policy, Handler handler) {
+        return (call, headers) -> {
+            AuthorizedCall authorized = new AuthorizedCall(call, headers, authority, policy, false, handler);
+            authorized.checkHeaders();
+            return authorized;
+        };
+    }
+
+    /** For a bidirectional stream. The handler starts at once and has to {@link #check} each message. */
+    static RawHandler bidirectional(Authority authority, Handler handler) {
+        return (call, headers) -> {
+            AuthorizedCall authorized = new AuthorizedCall(call, headers, authority, AccessPolicy.USER, true, handler);
+            var _ = authorized.listener();
+            return authorized;
+        };
+    }
+
+    private Listener listener() {
+        if (listener == null) {
+            // Only streams pause reading. Other handlers get the transport's call, which may be a TracedCall.
+            listener = handler.start(bidirectional ? this : transport, this);
+        }
+        return listener;
+    }
+
+    @Override
+    public @Nullable ApiError check(Check check) {
+        AuthView view = authority.view();
+        Caller current = credentials.caller(view);
+        if (current == null) {
+            if (barrier == Barrier.DONE || !credentials.isAhead(view)) {
+                credentials.logInvalidToken();
+            }
+            return ApiError.INVALID_AUTH_TOKEN;
+        }
+        caller = current;
+        if (!view.enabled()) {
+            return null;
+        }
+        ApiError error = policy.check(view, current);
+        return error == null ? check.apply(authority.permissions(view, current)) : error;
+    }
+
+    @Override
+    public Caller caller() {
+        return caller;
+    }
+
+    @Override
+    public boolean retryAfterBarrier(boolean needsQuorum) {
+        if (!delivering || barrier != Barrier.NOT_STARTED) {
+            return false;
+        }
+        this.needsQuorum = needsQuorum;
+        retry = true;
+        return true;
+    }
+
+    @Override
+    public Status status(ApiError error) {
+        return policy.status(error);
+    }
+
+    private void checkHeaders() {
+        ApiError error = check(Check.NONE);
+        if (error == null) {
+            return;
+        }
+        if (barrier == Barrier.NOT_STARTED) {
+            await(credentials.isAhead(authority.view()) ? Wait.FULL : Wait.BRIEF, true, null);
+        } else {
+            refuse(status(error));
+        }
+    }
+
+    @Override
+    public void onMessage(ByteBuf message) {
+        if (ended) {
+            return;
+        }
+        if (barrier == Barrier.PENDING) {
+            held = ByteBufUtil.getBytes(message); // the gateway may have parsed it before it started the call
+        } else if (listener != null && !bidirectional) {
+            listener.onMessage(message); // one too many, which the handler reports
+        } else {
+            barrier = Barrier.NOT_STARTED;
+            barrierError = null;
+            admit(message);
+        }
+    }
+
+    private void admit(ByteBuf message) {
+        ApiError error = bidirectional ? null : check(Check.NONE);
+        AuthView view = authority.view();
+        boolean login = policy.need() == AccessPolicy.Need.IGNORED;
+        // Clusters that never had a root user do not pay for barriers.
+        boolean confirm = error == null && policy.freshness() != Freshness.LOCAL && (login || view.hasRootUser());
+        needsQuorum |= confirm && policy.freshness() == Freshness.LINEARIZABLE;
+        if (barrier == Barrier.NOT_STARTED) {
+            boolean ahead = credentials.isAhead(view);
+            if (error != null || ahead || confirm) {
+                await(ahead || needsQuorum ? Wait.FULL : Wait.BRIEF, error != null || ahead || login, message);
+                return;
+            }
+        }
+        if (error != null) {
+            refuse(status(error));
+        } else if (needsQuorum && barrierError != null) {
+            refuse(status(barrierError));
+        } else {
+            deliver(message);
+        }
+    }
+
+    private void deliver(ByteBuf message) {
+        int start = message.readerIndex();
+        delivering = true;
+        try {
+            listener().onMessage(message);
+        } finally {
+            delivering = false;
+        }
+        if (retry) {
+            retry = false;
+            await(needsQuorum ? Wait.FULL : Wait.BRIEF, true, message.readerIndex(start));
+        }
+    }
+
+    /**
+     * Waits for a barrier and then checks again.
+     *
+     * @param limited whether the caller has yet to be authorized
+     * @param message null if only the headers have arrived
+     */
+    private void await(Wait wait, boolean limited, @Nullable ByteBuf message) {
+        barrier = Barrier.PENDING;
+        if (limited) {
+            int bytes = credentials.tokenLength() + (message == null ? 0 : message.readableBytes());
+            authority.barrier().awaitLimited(loop(), wait, bytes, this::onBarrier);
+        } else {
+            authority.barrier().await(loop(), wait, this::onBarrier);
+        }
+        if (barrier == Barrier.PENDING) {
+            held = message == null ? null : ByteBufUtil.getBytes(message);
+            paused = true;
+            transport.read(false);
+        } else if (message == null) {
+            checkHeaders();
+        } else {
+            admit(message);
+        }
+    }
+
+    private void onBarrier(@Nullable ApiError error) {
+        barrier = Barrier.DONE;
+        barrierError = error;
+        if (paused) {
+            try {
+                resume();
+            } catch (RuntimeException | Error e) { // the transport does this for messages that it delivers itself
+                LOG.atError().setCause(e).log("a call failed");
+                refuse(UnaryCall.BROKEN);
+            }
+        }
+    }
+
+    /** Continues after a barrier, once the handler accepts messages. */
+    private void resume() {
+        if (ended || barrier == Barrier.PENDING || delivering || !handlerReads) {
+            return;
+        }
+        byte[] message = held;
+        held = null;
+        if (message == null) {
+            checkHeaders();
+        } else {
+            admit(Unpooled.wrappedBuffer(message));
+        }
+        paused = false;
+        if (halfClosePending) {
+            halfClosePending = false;
+            onHalfClose();
+        }
+        transport.read(handlerReads);
+    }
+
+    @Override
+    public void read(boolean enabled) {
+        handlerReads = enabled;
+        if (paused) {
+            resume();
+        } else {
+            transport.read(enabled);
+        }
+    }
+
+    private void refuse(Status status) {
+        if (!ended) {
+            transport.finish(status, new Metadata());
+            onCancel(status);
+        }
+    }
+
+    @Override
+    public void onHalfClose() {
+        if (paused) {
+            halfClosePending = true;
+        } else if (!ended) {
+            listener().onHalfClose();
+        }
+    }
+
+    @Override
+    public void onWritable() {
+        if (listener != null) {
+            listener.onWritable();
+        }
+    }
+
+    @Override
+    public void onCancel(Status status) {
+        ended(status);
+        if (listener != null) {
+            listener.onCancel(status);
+        }
+    }
+
+    @Override
+    protected void ended(Status status) {
+        ended = true;
+        held = null;
+    }
+}

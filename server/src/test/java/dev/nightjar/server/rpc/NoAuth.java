@@ -1,0 +1,35 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc;
+
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.auth.Caller;
+import io.grpc.Status;
+import org.jspecify.annotations.Nullable;
+
+/** The authorization of a call while authentication is off. */
+enum NoAuth implements Authorization {
+    INSTANCE;
+
+    @Override
+    public @Nullable ApiError check(Check check) {
+        return null;
+    }
+
+    @Override
+    public Caller caller() {
+        return Caller.ANONYMOUS;
+    }
+
+    @Override
+    public boolean retryAfterBarrier(boolean needsQuorum) {
+        return false;
+    }
+
+    @Override
+    public Status status(ApiError error) {
+        return Errors.status(error);
+    }
+}

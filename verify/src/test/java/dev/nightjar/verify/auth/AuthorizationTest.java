@@ -1,0 +1,429 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.auth;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.common.util.concurrent.Futures;
+import com.google.common.util.concurrent.ListenableFuture;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
+import dev.nightjar.api.authpb.Permission;
+import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.AuthDisableRequest;
+import dev.nightjar.api.etcdserverpb.AuthEnableRequest;
+import dev.nightjar.api.etcdserverpb.AuthGrpc;
+import dev.nightjar.api.etcdserverpb.AuthRoleDeleteRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserChangePasswordRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserDeleteRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserRevokeRoleRequest;
+import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
+import dev.nightjar.api.etcdserverpb.ClusterGrpc;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
+import dev.nightjar.api.etcdserverpb.LeaseGrpc;
+import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
+import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.RangeResponse;
+import dev.nightjar.api.etcdserverpb.RequestOp;
+import dev.nightjar.api.etcdserverpb.StatusRequest;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.v3electionpb.CampaignRequest;
+import dev.nightjar.api.v3electionpb.ElectionGrpc;
+import dev.nightjar.api.v3electionpb.LeaderKey;
+import dev.nightjar.api.v3electionpb.LeaderRequest;
+import dev.nightjar.api.v3electionpb.LeaderResponse;
+import dev.nightjar.api.v3electionpb.ProclaimRequest;
+import dev.nightjar.api.v3electionpb.ResignRequest;
+import dev.nightjar.api.v3lockpb.LockGrpc;
+import dev.nightjar.api.v3lockpb.LockRequest;
+import dev.nightjar.api.v3lockpb.LockResponse;
+import dev.nightjar.api.v3lockpb.UnlockRequest;
+import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.testing.ClusterSettings;
+import dev.nightjar.server.testing.LocalCluster;
+import dev.nightjar.server.testing.LocalMember;
+import dev.nightjar.verify.driver.Accounts;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.WatchCall;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.netty.NettyChannelBuilder;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Requests are authorized when they are used, and before they have any effect. */
+class AuthorizationTest {
+    private static final String INVALID = "UNAUTHENTICATED: " + Refusals.INVALID_TOKEN;
+    private static final String OLD = "INVALID_ARGUMENT: " + Refusals.OLD_REVISION;
+    private static final String NO_USER = "etcdserver: user name is empty";
+    private static final ByteString KEY = ByteString.copyFromUtf8("k");
+    private static final ByteString OWN = ByteString.copyFromUtf8("own");
+    private static final byte[] EMPTY = {};
+
+    /** Every method that requires credentials and fails the call without them. */
+    private static final List<String> METHODS = Stream.of(
+                    KVGrpc.getServiceDescriptor(),
+                    LeaseGrpc.getServiceDescriptor(),
+                    ClusterGrpc.getServiceDescriptor(),
+                    MaintenanceGrpc.getServiceDescriptor(),
+                    AuthGrpc.getServiceDescriptor(),
+                    LockGrpc.getServiceDescriptor(),
+                    ElectionGrpc.getServiceDescriptor())
+            .flatMap(service -> service.getMethods().stream())
+            .map(method -> method.getFullMethodName())
+            .filter(name -> !name.endsWith("/Authenticate"))
+            .toList();
+
+    private final List<ApiClient> clients = new ArrayList<>();
+    private @Nullable LocalCluster cluster;
+
+    @TempDir
+    Path directory;
+
+    private ApiClient start(String flag, String value) throws StartFailure {
+        cluster = LocalCluster.start(
+                ClusterSettings.of(1).with("bcrypt-cost", "4").with(flag, value));
+        return connect();
+    }
+
+    private ApiClient start() throws StartFailure {
+        return start("auth-token", "simple");
+    }
+
+    private ApiClient startWithJwt() throws StartFailure, IOException {
+        Path secret = Files.writeString(directory.resolve("secret"), "a secret of more than thirty-two bytes");
+        return start("auth-token", "jwt,sign-method=HS256,priv-key=" + secret);
+    }
+
+    private LocalMember member() {
+        return Objects.requireNonNull(cluster).member(0);
+    }
+
+    private String address() {
+        return URI.create(member().endpoint()).getAuthority();
+    }
+
+    private ApiClient connect() {
+        clients.add(new ApiClient(address()));
+        return clients.getLast();
+    }
+
+    @AfterEach
+    void stop() {
+        clients.forEach(ApiClient::close);
+        if (cluster != null) {
+            cluster.close();
+        }
+    }
+
+    private static Map<String, OpenCall> openAll(ApiClient client) {
+        Map<String, OpenCall> calls = new LinkedHashMap<>();
+        METHODS.forEach(method -> calls.put(method, OpenCall.start(client, method)));
+        return calls;
+    }
+
+    private static long raftIndex(ApiClient root) {
+        return root.maintenance().status(StatusRequest.getDefaultInstance()).getRaftIndex();
+    }
+
+    private static void deleteUser(ApiClient root, String name) {
+        var _ = root.auth()
+                .userDelete(AuthUserDeleteRequest.newBuilder().setName(name).build());
+    }
+
+    private static void changePassword(ApiClient root, String name) {
+        var _ = root.auth()
+                .userChangePassword(AuthUserChangePasswordRequest.newBuilder()
+                        .setName(name)
+                        .setPassword(name)
+                        .build());
+    }
+
+    private static void revokeRole(ApiClient root, String name, String role) {
+        var _ = root.auth()
+                .userRevokeRole(AuthUserRevokeRoleRequest.newBuilder()
+                        .setName(name)
+                        .setRole(role)
+                        .build());
+    }
+
+    /** A request that passes validation, as far as that precedes the authorization of a message. */
+    private static byte[] request(String method) {
+        return method.endsWith("/Txn") ? txnOfPut().build().toByteArray() : EMPTY;
+    }
+
+    private static TxnRequest.Builder txnOfPut() {
+        return TxnRequest.newBuilder()
+                .addSuccess(RequestOp.newBuilder()
+                        .setRequestPut(PutRequest.newBuilder().setKey(KEY)));
+    }
+
+    @Test
+    void a_user_deleted_between_headers_and_message_is_refused() throws StartFailure {
+        ApiClient anonymous = start();
+        Accounts.addUser(anonymous, "admin", Accounts.ROOT);
+        ApiClient root = Accounts.enable(anonymous);
+        Map<String, OpenCall> calls = openAll(Accounts.logIn(anonymous, "admin"));
+        deleteUser(root, "admin"); // on the same connection, so after the headers
+        long index = raftIndex(root);
+        calls.forEach((method, call) ->
+                assertThat(call.finish(request(method))).as(method).isEqualTo(INVALID));
+        assertThat(raftIndex(root)).isEqualTo(index);
+    }
+
+    @Test
+    void authentication_enabled_between_headers_and_message_applies() throws StartFailure {
+        ApiClient anonymous = start();
+        Map<String, OpenCall> calls = openAll(anonymous);
+        ApiClient root = Accounts.enable(anonymous);
+        long index = raftIndex(root);
+        calls.forEach((method, call) -> assertThat(call.finish(request(method)))
+                .as(method)
+                .endsWith(method.endsWith("/AuthStatus") ? "OK" : NO_USER));
+        assertThat(raftIndex(root)).isEqualTo(index);
+    }
+
+    @Test
+    void an_anonymous_request_is_refused_before_it_is_parsed() throws StartFailure, IOException, InterruptedException {
+        ApiClient anonymous = start();
+        var _ = Accounts.enable(anonymous);
+        byte[] malformed = {0x0a, 0x7f};
+        METHODS.stream()
+                .filter(method -> !method.endsWith("/AuthStatus"))
+                .forEach(method -> assertThat(OpenCall.start(anonymous, method).finish(malformed))
+                        .as(method)
+                        .endsWith(NO_USER));
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            HttpRequest put = HttpRequest.newBuilder(URI.create(member().endpoint() + "/v3/kv/put"))
+                    .POST(HttpRequest.BodyPublishers.ofString("{\"key\":" + " ".repeat(1 << 20)))
+                    .build();
+            assertThat(http.send(put, HttpResponse.BodyHandlers.ofString()).body())
+                    .contains(NO_USER);
+        }
+    }
+
+    @Test
+    void a_refused_request_proposes_nothing() throws StartFailure {
+        ApiClient anonymous = start();
+        Accounts.addRole(anonymous, "reader", Permission.Type.READ, "k", "l");
+        Accounts.addUser(anonymous, "u", "reader");
+        ApiClient root = Accounts.enable(anonymous);
+        ApiClient reader = Accounts.logIn(anonymous, "u");
+        LeaderKey.Builder leader = LeaderKey.newBuilder().setKey(KEY);
+        Map<String, MessageLite.Builder> requests = Map.of(
+                "etcdserverpb.KV/Put", PutRequest.newBuilder().setKey(KEY),
+                "etcdserverpb.KV/DeleteRange", DeleteRangeRequest.newBuilder().setKey(KEY),
+                "etcdserverpb.KV/Txn", txnOfPut(),
+                "etcdserverpb.KV/Compact", CompactionRequest.newBuilder().setRevision(1),
+                "etcdserverpb.Maintenance/Alarm",
+                        AlarmRequest.newBuilder().setAction(AlarmRequest.AlarmAction.ACTIVATE),
+                "v3lockpb.Lock/Lock", LockRequest.newBuilder().setName(KEY),
+                "v3lockpb.Lock/Unlock", UnlockRequest.newBuilder().setKey(KEY),
+                "v3electionpb.Election/Campaign", CampaignRequest.newBuilder().setName(KEY),
+                "v3electionpb.Election/Proclaim", ProclaimRequest.newBuilder().setLeader(leader),
+                "v3electionpb.Election/Resign", ResignRequest.newBuilder().setLeader(leader));
+        long index = raftIndex(root);
+        requests.forEach((method, request) -> {
+            assertThat(OpenCall.start(anonymous, method).finish(request))
+                    .as(method)
+                    .endsWith(NO_USER);
+            assertThat(OpenCall.start(reader, method).finish(request))
+                    .as(method)
+                    .endsWith(Refusals.DENIED);
+            assertThat(raftIndex(root)).as(method).isEqualTo(index);
+        });
+        TxnRequest.Builder nested = TxnRequest.newBuilder()
+                .addSuccess(RequestOp.newBuilder().setRequestTxn(TxnRequest.getDefaultInstance()));
+        assertThat(OpenCall.start(anonymous, "etcdserverpb.KV/Txn").finish(nested))
+                .endsWith(NO_USER);
+        AuthenticateRequest.Builder login =
+                AuthenticateRequest.newBuilder().setName("u").setPassword("wrong");
+        assertThat(OpenCall.start(anonymous, "etcdserverpb.Auth/Authenticate").finish(login))
+                .contains("authentication failed");
+        assertThat(raftIndex(root)).isEqualTo(index);
+        assertThat(root.lease()
+                        .leaseLeases(LeaseLeasesRequest.getDefaultInstance())
+                        .getLeasesList())
+                .isEmpty();
+    }
+
+    @Test
+    void an_unauthorized_write_is_refused_before_the_quota_can_raise_an_alarm() throws StartFailure {
+        ApiClient anonymous = start("quota-backend-bytes", "1000000");
+        Accounts.addUser(anonymous, "u");
+        ApiClient root = Accounts.enable(anonymous);
+        ApiClient user = Accounts.logIn(anonymous, "u");
+        PutRequest.Builder put = PutRequest.newBuilder().setKey(KEY).setValue(ByteString.copyFrom(new byte[1_100_000]));
+        TxnRequest.Builder txn =
+                TxnRequest.newBuilder().addSuccess(RequestOp.newBuilder().setRequestPut(put));
+        assertThat(OpenCall.start(anonymous, "etcdserverpb.KV/Put").finish(put)).endsWith(NO_USER);
+        assertThat(OpenCall.start(user, "etcdserverpb.KV/Put").finish(put)).endsWith(Refusals.DENIED);
+        assertThat(OpenCall.start(user, "etcdserverpb.KV/Txn").finish(txn)).endsWith(Refusals.DENIED);
+        assertThat(OpenCall.start(user, "etcdserverpb.KV/Put").finish(put.clearKey()))
+                .endsWith("key is not provided");
+        assertThat(root.maintenance().alarm(AlarmRequest.getDefaultInstance()).getAlarmsList())
+                .isEmpty();
+    }
+
+    @Test
+    void a_deleted_user_neither_gets_the_lock_it_waited_for_nor_sees_the_next_leader() throws StartFailure {
+        ApiClient anonymous = start();
+        Accounts.addRole(anonymous, "r", Permission.Type.READWRITE, "own/", "own0");
+        Accounts.addUser(anonymous, "u", "r");
+        ApiClient root = Accounts.enable(anonymous);
+        ApiClient user = Accounts.logIn(anonymous, "u");
+        LockRequest lock = LockRequest.newBuilder().setName(OWN).build();
+        ByteString held = Futures.getUnchecked(root.asyncLock().lock(lock)).getKey();
+        Iterator<LeaderResponse> leaders =
+                user.election().observe(LeaderRequest.newBuilder().setName(OWN).build());
+        assertThat(leaders.next().getKv().getKey()).isEqualTo(held);
+        long revision = root.revision();
+        ListenableFuture<LockResponse> waiting = user.asyncLock().lock(lock);
+        Await.until("the user is in the queue", Duration.ofMinutes(1), () -> root.revision() > revision);
+        deleteUser(root, "u");
+        var _ = root.delete(held.toStringUtf8());
+        assertThatThrownBy(waiting::get).cause().hasMessage(INVALID);
+        assertThatThrownBy(leaders::next).hasMessage(INVALID);
+        assertThat(root.asyncLock().lock(lock)).succeedsWithin(Duration.ofSeconds(30));
+    }
+
+    @Test
+    void a_read_that_waited_for_a_slow_client_is_authorized_again() throws StartFailure {
+        ApiClient anonymous = start();
+        long filled = anonymous.fill(2000, i -> ApiClient.putRequest("k" + i, ByteString.copyFrom(new byte[400])));
+        RangeRequest all = RangeRequest.newBuilder()
+                .setKey(KEY)
+                .setRangeEnd(ApiClient.ZERO)
+                .setSerializable(true)
+                .build();
+        ManagedChannel slow = NettyChannelBuilder.forTarget(address())
+                .usePlaintext()
+                .flowControlWindow(65_535)
+                .build();
+        try {
+            // The server queues these reads once 64 MiB of responses are unread.
+            List<ClientCall<RangeRequest, RangeResponse>> calls = new ArrayList<>();
+            BlockingQueue<String> outcomes = new LinkedBlockingQueue<>();
+            for (int i = 0; i < 120; i++) {
+                ClientCall<RangeRequest, RangeResponse> call =
+                        slow.newCall(KVGrpc.getRangeMethod(), CallOptions.DEFAULT);
+                call.start(outcomeListener(outcomes), new Metadata());
+                call.sendMessage(all);
+                call.halfClose();
+                calls.add(call);
+            }
+            var _ = KVGrpc.newFutureStub(slow).put(ApiClient.putRequest("after the reads", KEY));
+            Await.until("the reads have arrived", Duration.ofMinutes(1), () -> anonymous.revision() > filled);
+            var _ = Accounts.enable(anonymous).put("k", "secret");
+            calls.forEach(call -> call.request(2));
+            Await.until("the reads have ended", Duration.ofMinutes(1), () -> outcomes.size() == calls.size());
+            assertThat(Set.copyOf(outcomes)).contains(NO_USER).isSubsetOf("k0", NO_USER);
+        } finally {
+            slow.shutdownNow();
+        }
+    }
+
+    /** Records the first key of the response, or the error. */
+    private static ClientCall.Listener<RangeResponse> outcomeListener(BlockingQueue<String> outcomes) {
+        return new ClientCall.Listener<>() {
+            @Override
+            public void onMessage(RangeResponse response) {
+                outcomes.add(response.getKvs(0).getKey().toStringUtf8());
+            }
+
+            @Override
+            public void onClose(Status status, Metadata trailers) {
+                if (!status.isOk()) {
+                    outcomes.add(String.valueOf(status.getDescription()));
+                }
+            }
+        };
+    }
+
+    @Test
+    void a_jwt_is_revoked_for_all_methods_with_its_password_user_or_role() throws StartFailure, IOException {
+        ApiClient anonymous = startWithJwt();
+        Accounts.addRole(anonymous, "r", Permission.Type.READ, "k", "");
+        Accounts.addUser(anonymous, "admin", Accounts.ROOT, "r");
+        ApiClient root = Accounts.enable(anonymous);
+        List<Runnable> changes = List.of(
+                () -> changePassword(root, "admin"),
+                () -> revokeRole(root, "admin", "r"),
+                () -> {
+                    deleteUser(root, "admin");
+                    Accounts.addUser(root, "admin", Accounts.ROOT, "r");
+                },
+                () -> {
+                    var _ = root.auth()
+                            .roleDelete(AuthRoleDeleteRequest.newBuilder()
+                                    .setRole("r")
+                                    .build());
+                },
+                () -> {
+                    var _ = root.auth().authDisable(AuthDisableRequest.getDefaultInstance());
+                    var _ = anonymous.auth().authEnable(AuthEnableRequest.getDefaultInstance());
+                });
+        for (Runnable change : changes) {
+            ApiClient admin = Accounts.logIn(anonymous, "admin");
+            long index = raftIndex(admin);
+            change.run();
+            ApiClient current = Accounts.logIn(anonymous, "admin");
+            long changed = raftIndex(current);
+            assertThat(changed).isGreaterThan(index);
+            openAll(admin)
+                    .forEach((method, call) ->
+                            assertThat(call.finish(request(method))).as(method).endsWith(Refusals.OLD_REVISION));
+            try (WatchCall watch = WatchCall.open(admin)) {
+                Refusals.assertCannotWatch(watch, WatchCall.key("k"), "InvalidArgument", Refusals.OLD_REVISION);
+            }
+            assertThat(raftIndex(current)).isEqualTo(changed);
+        }
+    }
+
+    @Test
+    void a_restart_neither_revokes_a_jwt_nor_makes_a_revoked_one_valid() throws StartFailure, IOException {
+        ApiClient anonymous = startWithJwt();
+        var _ = Accounts.enable(anonymous);
+        String revoked = Accounts.token(anonymous, Accounts.ROOT);
+        changePassword(anonymous.withToken(revoked), Accounts.ROOT);
+        String valid = Accounts.token(anonymous, Accounts.ROOT);
+        Accounts.addUser(anonymous.withToken(valid), "before");
+        member().stop();
+        member().start();
+        ApiClient restarted = connect();
+        Accounts.addUser(restarted.withToken(valid), "after");
+        assertThatThrownBy(() -> Accounts.addUser(restarted.withToken(revoked), "never"))
+                .hasMessage(OLD);
+    }
+}
