@@ -62,7 +62,8 @@ class LongMessagesTest {
                         Map.of(RANGE, (call, headers) -> new Range(call)),
                         new WireObserver() {},
                         MESSAGE_LIMIT,
-                        handedOn::add, (call, headers) -> call.markAuthenticated()))
+                        handedOn::add,
+                        () -> false))
                 .start();
     }
 
