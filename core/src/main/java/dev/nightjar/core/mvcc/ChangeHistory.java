@@ -25,9 +25,14 @@ public interface ChangeHistory {
      */
     long scan(long fromRevision, long toRevision, Visitor visitor);
 
-    /** The changes of one published revision, for a reader that may pause; null if it is gone (compacted). */
+    /**
+     * The changes with {@code fromRevision <= revision <= toRevision}, for a reader that may pause.
+     *
+     * @param toRevision not above the published revision
+     * @return null if history at {@code fromRevision} is gone (compacted)
+     */
     @Nullable
-    RevisionChanges revision(long revision);
+    RevisionChanges revisions(long fromRevision, long toRevision);
 
     /** Sees one change after the other. */
     @FunctionalInterface

@@ -20,7 +20,9 @@ record KeptHistory(
     }
 
     @Override
-    public @Nullable RevisionChanges revision(long revision) {
-        return revision < compactedRevision ? null : new StoredRevision(records, replaced, revision);
+    public @Nullable RevisionChanges revisions(long fromRevision, long toRevision) {
+        return fromRevision < compactedRevision
+                ? null
+                : new StoredRevision(records, replaced, fromRevision, toRevision);
     }
 }

@@ -7,7 +7,7 @@ package dev.nightjar.core.mvcc;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The changes of one revision in order of execution, one after the other, as they were when this was made, whatever is
+ * The changes of consecutive revisions in order of execution, one after the other, as they were when this was made, whatever is
  * compacted meanwhile. For one thread at a time, which may pause anywhere.
  */
 public interface RevisionChanges {

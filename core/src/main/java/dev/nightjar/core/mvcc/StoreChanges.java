@@ -62,12 +62,12 @@ final class StoreChanges implements ChangeSource {
     }
 
     @Override
-    public @Nullable RevisionChanges revision(long revision) {
+    public @Nullable RevisionChanges revisions(long fromRevision, long toRevision) {
         StoreState state = store.state();
         RecordStore.Snapshot snapshot = state.records().snapshot();
-        return revision < state.compactedRevision()
+        return fromRevision < state.compactedRevision()
                 ? null
-                : new StoredRevision(snapshot, state.replacedRecords(), revision);
+                : new StoredRevision(snapshot, state.replacedRecords(), fromRevision, toRevision);
     }
 
     @Override

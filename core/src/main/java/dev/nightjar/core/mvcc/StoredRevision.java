@@ -8,18 +8,20 @@ import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.StoredRecord;
 import org.jspecify.annotations.Nullable;
 
-/** Reads one revision from the records of one snapshot, and what it replaced as far as that has not moved before. */
+/** Reads revisions from the records of one snapshot, and what they replaced as far as that has not moved before. */
 final class StoredRevision implements RevisionChanges {
     private final RecordStore.Snapshot snapshot;
     private final ReplacedRecords replaced;
-    private final long revision;
+    private final long fromRevision;
+    private final long toRevision;
     private RecordStore.Cursor cursor;
 
-    StoredRevision(RecordStore.Snapshot snapshot, ReplacedRecords replaced, long revision) {
+    StoredRevision(RecordStore.Snapshot snapshot, ReplacedRecords replaced, long fromRevision, long toRevision) {
         this.snapshot = snapshot;
         this.replaced = replaced;
-        this.revision = revision;
-        cursor = snapshot.cursor(revision, revision);
+        this.fromRevision = fromRevision;
+        this.toRevision = toRevision;
+        cursor = snapshot.cursor(fromRevision, toRevision);
     }
 
     @Override
@@ -30,7 +32,7 @@ final class StoredRevision implements RevisionChanges {
 
     @Override
     public void restart() {
-        cursor = snapshot.cursor(revision, revision);
+        cursor = snapshot.cursor(fromRevision, toRevision);
     }
 
     @Override
@@ -50,6 +52,6 @@ final class StoredRevision implements RevisionChanges {
             return null;
         }
         StoredRecord record = snapshot.read(change.previousPlace());
-        return record != null ? record : replaced.find(change.key(), revision - 1, change.previousPlace());
+        return record != null ? record : replaced.find(change.key(), change.revision() - 1, change.previousPlace());
     }
 }

@@ -89,7 +89,7 @@ final class HistoryChunk {
 
     private void readPart() {
         changes.clear();
-        RevisionChanges reader = inside == null ? source.revision(from) : inside;
+        RevisionChanges reader = inside == null ? source.revisions(from, from) : inside;
         inside = reader;
         partial = false;
         if (reader == null) {

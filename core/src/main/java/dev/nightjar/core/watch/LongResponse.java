@@ -9,15 +9,16 @@ import dev.nightjar.core.mvcc.RevisionChanges;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A response of one watcher that is too long to be in memory: made part by part. Handed to and fro between the loop and
  * a history reader, of whom only one has it at a time.
  *
- * <p>It is about one revision, which is read twice: a message begins with its length, so the first time is for
- * measuring. A watcher that allows fragments gets several messages and needs none of that; what it lacks of the
- * revisions that follow comes in the same response, up to a limit.
+ * <p>Its changes are read twice from one snapshot. The first pass measures what has to be sent before the events: the
+ * header revision and the length of the message. A response that is one message has one revision. For a watcher that
+ * allows fragments, the revisions that follow come in the same response, up to a limit.
  */
 final class LongResponse {
     /** Bytes after which no other revision is begun: clients put the parts together before they look at them. */
@@ -30,10 +31,13 @@ final class LongResponse {
     private final KeyRange range;
     private final int options;
     private final long bareRevision;
-    private final long lastRevision;
+    private final boolean fragmented;
+    private final long firstRevision;
+    private final long maxRevision;
+    private final @Nullable Consumer<EventBatch> meter;
     private final WatchShard shard;
     private final WatchLimits.Revision limits;
-    private long revision;
+    private long lastRevision;
     private @Nullable RevisionChanges changes;
     private boolean measured;
     private long eventBytes;
@@ -44,7 +48,6 @@ final class LongResponse {
     private long gatheredBytes;
     private @Nullable EventBatch part;
     private boolean begun;
-    private long toldRevision;
     private boolean done;
     private boolean gone;
     private @Nullable Throwable failure;
@@ -55,36 +58,34 @@ final class LongResponse {
         this.shard = shard;
         limits = shard.limits().revision();
         range = watcher.set;
-        revision = watcher.nextRevision();
+        firstRevision = watcher.nextRevision();
+        lastRevision = firstRevision;
         options = watcher.options();
         bareRevision = watcher.bareRevision();
-        measured = watcher.has(Watcher.FRAGMENT);
-        lastRevision =
-                measured ? Math.min(shard.source().publishedRevision(), revision + MOST_REVISIONS - 1) : revision;
+        fragmented = watcher.has(Watcher.FRAGMENT);
+        maxRevision = fragmented
+                ? Math.min(shard.source().publishedRevision(), firstRevision + MOST_REVISIONS - 1)
+                : firstRevision;
+        meter = fragmented ? null : watcher.stream.writer().newMeter();
     }
 
     Watcher watcher() {
         return watcher;
     }
 
-    /** The last revision that it is about, as far as it has been read. */
-    long revision() {
-        return revision;
+    /** Once measured, the revision of the last event; the first revision if the watcher wants nothing of it. */
+    long lastRevision() {
+        return lastRevision;
     }
 
-    /** Size of all events, 0 if it is not known because they come in fragments. */
+    /** Size of all events if they are one message, 0 if they come in fragments. */
     long eventBytes() {
-        return eventBytes;
+        return fragmented ? 0 : eventBytes;
     }
 
     /** Whether a part has been taken. */
     boolean hasBegun() {
         return begun;
-    }
-
-    /** The revision of the last event that was taken. */
-    long toldRevision() {
-        return toldRevision;
     }
 
     /** Whether there is nothing to read any more. */
@@ -110,14 +111,13 @@ final class LongResponse {
         EventBatch taken = Objects.requireNonNull(part);
         part = null;
         begun = true;
-        toldRevision = taken.lastRevision();
         return taken;
     }
 
     /** Reads a bounded piece, which may bring a part; on a history reader. */
     void read() {
         try {
-            RevisionChanges reader = changes == null ? shard.past().revision(revision) : changes;
+            RevisionChanges reader = changes == null ? shard.past().revisions(firstRevision, maxRevision) : changes;
             changes = reader;
             if (reader == null) {
                 gone = true;
@@ -132,38 +132,40 @@ final class LongResponse {
     }
 
     private void measure(RevisionChanges reader) {
-        for (int i = 0; i < limits.stepChanges(); i++) {
+        for (int i = 0; i < limits.stepChanges() && gatheredBytes < limits.partBytes(); i++) {
             Change change = reader.next();
-            if (change == null) {
+            if (change == null
+                    || (change.revision() > lastRevision && (eventBytes == 0 || eventBytes >= ENOUGH_BYTES))) {
                 measured = true;
                 done = eventBytes == 0;
                 reader.restart();
-                return;
+                break;
             }
             if (isWanted(change)) {
+                lastRevision = change.revision();
                 eventBytes += sizeOf(change, reader);
+                if (meter != null) {
+                    add(change, reader);
+                }
             }
+        }
+        if (meter != null && !gathered.isEmpty()) {
+            meter.accept(takeGathered());
         }
     }
 
     private long sizeOf(Change change, RevisionChanges reader) {
-        int before = withPrevious() ? reader.previousLength(change) : -1;
+        int before = withPrevious(change) ? reader.previousLength(change) : -1;
         return ResponseSize.event(change.delete(), change.keyValueBytes(), before);
     }
 
-    private void gather(RevisionChanges first) {
-        RevisionChanges reader = first;
+    private void gather(RevisionChanges reader) {
         for (int i = 0; i < limits.stepChanges(); i++) {
             Change change = ahead == null ? reader.next() : ahead;
             ahead = null;
-            if (change == null) {
-                RevisionChanges next = nextRevision();
-                if (next == null) {
-                    end();
-                    return;
-                }
-                reader = next;
-                continue;
+            if (change == null || change.revision() > lastRevision) {
+                end();
+                return;
             }
             if (isWanted(change)) {
                 if (gatheredBytes > 0 && gatheredBytes + sizeOf(change, reader) > limits.partBytes()) {
@@ -171,25 +173,13 @@ final class LongResponse {
                     makePart();
                     return;
                 }
-                add(change, withPrevious() ? reader.previous(change) : null);
+                add(change, reader);
             }
         }
     }
 
-    /** The changes of the next revision, null if this response is not about it. */
-    private @Nullable RevisionChanges nextRevision() {
-        if (revision >= lastRevision || readBytes + gatheredBytes >= ENOUGH_BYTES) {
-            return null;
-        }
-        RevisionChanges next = shard.past().revision(revision + 1);
-        if (next != null) { // else a compaction has overtaken it, of which the watcher is told after this
-            revision++;
-            changes = next;
-        }
-        return next;
-    }
-
-    private void add(Change change, byte @Nullable [] previous) {
+    private void add(Change change, RevisionChanges reader) {
+        byte[] previous = withPrevious(change) ? reader.previous(change) : null;
         change.load();
         gathered.add(change);
         gatheredPrevious.add(previous);
@@ -199,27 +189,30 @@ final class LongResponse {
 
     private void end() {
         done = true;
-        if (!gathered.isEmpty()) {
-            makePart();
-        }
-        if (eventBytes != 0 && readBytes != eventBytes) {
+        makePart();
+        if (!fragmented && readBytes != eventBytes) {
             // A previous value was compacted in between: the length that the client was told is not right any more.
-            throw new IllegalStateException("revision " + revision + " is being compacted");
+            throw new IllegalStateException("revision " + lastRevision + " is being compacted");
         }
     }
 
     private void makePart() {
+        readBytes += gatheredBytes;
+        part = takeGathered();
+    }
+
+    private EventBatch takeGathered() {
         boolean asksPrevious = (options & Watcher.PREVIOUS) != 0;
         byte @Nullable [] @Nullable [] previous = asksPrevious ? gatheredPrevious.toArray(new byte[0][]) : null;
-        part = new EventBatch(gathered.toArray(new Change[0]), previous, 0, gathered.size());
-        readBytes += gatheredBytes;
+        EventBatch batch = new EventBatch(gathered.toArray(new Change[0]), previous, 0, gathered.size());
         gathered = new ArrayList<>();
         gatheredPrevious = new ArrayList<>();
         gatheredBytes = 0;
+        return batch;
     }
 
-    private boolean withPrevious() {
-        return (options & Watcher.PREVIOUS) != 0 && revision != bareRevision;
+    private boolean withPrevious(Change change) {
+        return (options & Watcher.PREVIOUS) != 0 && change.revision() != bareRevision;
     }
 
     private boolean isWanted(Change change) {

@@ -170,7 +170,7 @@ final class LongResponses {
             }
             due(stream);
         } else if (response.eventBytes() > MOST_BYTES) {
-            stream.fail(new IllegalStateException("the events of revision " + response.revision()
+            stream.fail(new IllegalStateException("the events of revision " + response.lastRevision()
                     + " are longer than a message may be; a watch that allows fragments gets them"));
         } else if (response.hasPart() && isWanted(response)) {
             write(stream, response); // at once: were it to wait for its turn, every stream would hold a part
@@ -189,9 +189,9 @@ final class LongResponses {
             stream.longResponses.current = null;
             Watcher watcher = response.watcher();
             if (watcher.state() == WatcherState.UNSYNCED) {
-                long next = response.revision() + 1;
+                long next = response.lastRevision() + 1;
                 if (response.hasBegun()) {
-                    watcher.toldBelow(response.toldRevision() + 1);
+                    watcher.toldBelow(next);
                 }
                 watcher.moveTo(next);
                 shard.states().caughtUp(watcher);

@@ -24,13 +24,12 @@ final class PassDelivery {
      * @return how long it took
      */
     long step(long limitNanos) {
-        long header = shard.source().publishedRevision();
         int budget = shard.limits().turn().responses();
         long begun = shard.nanoTime();
         long worked = 0;
         while (!isDone() && budget-- > 0 && worked < limitNanos) {
             CatchUpPass.Member member = pass.members().get(served);
-            if (member.watcher.state() != WatcherState.UNSYNCED || serve(member, header)) {
+            if (member.watcher.state() != WatcherState.UNSYNCED || serve(member)) {
                 served++;
             }
             worked = shard.nanoTime() - begun;
@@ -43,7 +42,7 @@ final class PassDelivery {
     }
 
     /** Writes at most one response to a watcher, and returns whether its turn in this pass is over. */
-    private boolean serve(CatchUpPass.Member member, long header) {
+    private boolean serve(CatchUpPass.Member member) {
         Watcher watcher = member.watcher;
         Throwable failure = pass.failure();
         if (failure != null) {
@@ -59,8 +58,9 @@ final class PassDelivery {
         if (matches == null) {
             watcher.foundQuiet();
         }
-        Delivery delivery =
-                matches == null ? Delivery.ALL : watcher.stream.writer().deliverNext(watcher, matches, header);
+        Delivery delivery = matches == null
+                ? Delivery.ALL
+                : watcher.stream.writer().deliverNext(watcher, matches, pass.end(member) - 1);
         if (watcher.state() == WatcherState.CLOSED) {
             return true;
         }

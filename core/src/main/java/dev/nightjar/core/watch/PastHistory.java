@@ -85,12 +85,15 @@ final class PastHistory {
         histories.clear();
     }
 
-    /** The changes of one revision, for a reader that may pause, null if they are gone; any thread. */
+    /**
+     * The changes of some published revisions, for a reader that may pause; null if the first is gone. They end early
+     * if they come from a history that was kept before the last of them was written. Any thread.
+     */
     @Nullable
-    RevisionChanges revision(long revision) {
-        RevisionChanges changes = source.revision(revision);
-        ChangeHistory kept = changes == null ? from(revision) : null;
-        return kept == null ? changes : kept.revision(revision);
+    RevisionChanges revisions(long fromRevision, long toRevision) {
+        RevisionChanges changes = source.revisions(fromRevision, toRevision);
+        ChangeHistory kept = changes == null ? from(fromRevision) : null;
+        return kept == null ? changes : kept.revisions(fromRevision, Math.min(toRevision, kept.publishedRevision()));
     }
 
     /** Where the changes from a revision on are, null if they are gone; any thread. */

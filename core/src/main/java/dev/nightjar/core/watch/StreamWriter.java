@@ -5,10 +5,16 @@
 package dev.nightjar.core.watch;
 
 import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes events and progress to one stream, and sends them on together; owned by the loop of its shard. Answers to
  * requests go out at once, from {@link WatchStream} itself. A sink that throws costs its own stream, and nobody else's.
+ *
+ * <p>Clients such as etcd's grpc-proxy and APISIX resume after the header revision of an event response, so it never
+ * covers an event that the watcher has yet to get. It is the revision of the last event, except that the last response
+ * of a catch-up pass has the revision up to which the pass has read: like etcd's, that is usually the current one.
  */
 final class StreamWriter {
     private final WatchShard shard;
@@ -24,7 +30,7 @@ final class StreamWriter {
         this.sink = sink;
     }
 
-    /** Writes all that was found for one watcher; the header of each response tells the revision of its last event. */
+    /** Writes all that was found for one synced watcher. */
     Delivery deliver(Watcher watcher, Matches matches) {
         Delivery delivery;
         do {
@@ -36,18 +42,18 @@ final class StreamWriter {
     /**
      * Writes the next response of what was found for one watcher.
      *
-     * @param header revision to tell, 0 for that of the last event
+     * @param scannedRevision the last revision that a catch-up pass has read, 0 for a synced watcher
      */
-    Delivery deliverNext(Watcher watcher, Matches matches, long header) {
+    Delivery deliverNext(Watcher watcher, Matches matches, long scannedRevision) {
         try {
-            return write(watcher, matches, header);
+            return write(watcher, matches, scannedRevision);
         } catch (RuntimeException | Error e) {
             stream.fail(e);
             return Delivery.ALL;
         }
     }
 
-    private Delivery write(Watcher watcher, Matches matches, long header) {
+    private Delivery write(Watcher watcher, Matches matches, long scannedRevision) {
         int options = watcher.options();
         int index = matches.firstWanted(matches.firstAtOrAbove(watcher.nextRevision()), options);
         if (index < matches.size()) {
@@ -60,18 +66,20 @@ final class StreamWriter {
                 watcher.moveTo(matches.revision(index));
                 return Delivery.LONG;
             }
-            if (isForParts(batch) || (header != 0 && isForFragments(watcher, batch))) {
+            if (isForParts(batch) || (scannedRevision != 0 && isForFragments(watcher, batch))) {
                 watcher.moveTo(matches.revision(index));
                 return Delivery.LONG;
             }
             // Catch-up may have waited since it read: a compaction may have moved what the batch looked for.
-            if (header != 0 && shard.states().lacksPrevious(watcher, matches.revision(index))) {
+            if (scannedRevision != 0 && shard.states().lacksPrevious(watcher, matches.revision(index))) {
                 return Delivery.BEHIND;
             }
-            send(watcher, batch, header == 0 ? batch.lastRevision() : header);
-            watcher.toldBelow(batch.lastRevision() + 1);
-            index = matches.firstWanted(matches.firstAtOrAbove(watcher.nextRevision()), options);
-            if (index < matches.size()) {
+            long last = batch.lastRevision();
+            boolean hasMore = matches.firstWanted(matches.firstAtOrAbove(last + 1), options) < matches.size();
+            boolean isComplete = !hasMore && matches.cutRevision() == 0;
+            send(watcher, batch, isComplete ? Math.max(last, scannedRevision) : last);
+            watcher.toldBelow(last + 1);
+            if (hasMore) {
                 return Delivery.MORE;
             }
         }
@@ -111,6 +119,12 @@ final class StreamWriter {
         markDirty();
     }
 
+    /** See {@link WatchSink#newMeter}. */
+    @Nullable
+    Consumer<EventBatch> newMeter() {
+        return sink.newMeter();
+    }
+
     /** Whether the sink takes the next part of a long response; if not, it will say when it does. */
     boolean takes(LongResponse response) {
         return (response.hasBegun() || sink.isWritable()) && sink.takesPart();
@@ -128,9 +142,8 @@ final class StreamWriter {
     private void writePart(LongResponse response) {
         Watcher watcher = response.watcher();
         if (!response.hasBegun()) {
-            long header = shard.source().publishedRevision();
             boolean fragment = watcher.has(Watcher.FRAGMENT);
-            sink.beginLong(watcher.id, header, fragment, response.eventBytes());
+            sink.beginLong(watcher.id, response.lastRevision(), fragment, response.eventBytes());
         }
         EventBatch part = response.takePart();
         sink.part(part, response.isDone());

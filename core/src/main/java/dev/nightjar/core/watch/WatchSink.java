@@ -4,6 +4,9 @@
  */
 package dev.nightjar.core.watch;
 
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
 /**
  * Where the responses of one watch stream go. Called on the loop that owns the stream's shard, in the order in which
  * the client is to see them; the sink encodes at once and keeps no reference to its arguments. From within a call it
@@ -43,13 +46,23 @@ public interface WatchSink {
     /**
      * Events of one watcher. All parts of one response come without another call between them.
      *
+     * @param headerRevision with this response the watcher has all its events up to here; the same in all parts
      * @param batch whole revisions, unless this is a part of a response
      * @param fragment whether more parts of the same response follow
      */
     void events(long watchId, long headerRevision, EventBatch batch, boolean fragment);
 
     /**
-     * Begins the response of one watcher to one revision, whose events come in parts. Until the last one {@link
+     * Returns a meter for the next long response that is one message, or null if the sink needs only its size in
+     * protobuf. The meter is given all events of the response before {@link #beginLong}, on a history reader. A response
+     * may be abandoned before it begins; the latest meter counts.
+     */
+    default @Nullable Consumer<EventBatch> newMeter() {
+        return null;
+    }
+
+    /**
+     * Begins a response of one watcher whose events come in parts. Until the last one {@link
      * #isWritable} is false, and what is said of other watchers is kept back by the sink.
      *
      * @param fragment whether each part is a message of its own

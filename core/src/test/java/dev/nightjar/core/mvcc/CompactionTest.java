@@ -88,9 +88,9 @@ class CompactionTest {
             assertThat(changes)
                     .extracting(change -> text(ByteBuffer.wrap(change.key())))
                     .containsExactly("a", "b");
-            assertThat(Objects.requireNonNull(kept.revision(4)).next()).isNotNull();
+            assertThat(Objects.requireNonNull(kept.revisions(4, 4)).next()).isNotNull();
             assertThat(kept.scan(1, 4, _ -> true)).isEqualTo(-1);
-            assertThat(kept.revision(1)).isNull();
+            assertThat(kept.revisions(1, 1)).isNull();
         }
     }
 

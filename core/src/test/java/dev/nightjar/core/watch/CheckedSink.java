@@ -12,6 +12,8 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +32,8 @@ class CheckedSink implements WatchSink {
     private long longHeader;
     private long longBytes;
     private long longRevision;
+    private @Nullable AtomicLong meteredBytes;
+    private int meters;
     private boolean unflushed;
     private boolean closed;
 
@@ -115,11 +119,22 @@ class CheckedSink implements WatchSink {
         return room > 0;
     }
 
+    /** Every other long response is metered. */
+    @Override
+    public @Nullable Consumer<EventBatch> newMeter() {
+        AtomicLong bytes = meters++ % 2 == 0 ? new AtomicLong() : null;
+        meteredBytes = bytes;
+        return bytes == null ? null : batch -> bytes.addAndGet(batch.encodedBytes());
+    }
+
     @Override
     public void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes) {
         assertThat(isWritable()).isTrue();
         CheckedWatch watch = known(watchId);
         assertThat(fragment).isEqualTo(watch.request().options().fragment());
+        if (!fragment && meteredBytes != null) {
+            assertThat(meteredBytes).as("the meter has seen all events").hasValue(eventBytes);
+        }
         inLong = watch;
         longHeader = headerRevision;
         longBytes = fragment ? -1 : eventBytes;
@@ -133,7 +148,7 @@ class CheckedSink implements WatchSink {
         takeRoom();
         longParts++;
         if (longRevision == 0) {
-            watch.responseBegins(batch);
+            watch.responseBegins(batch, longHeader);
             longRevision = batch.change(0).revision();
         }
         assertThat(batch.change(0).revision()).isGreaterThanOrEqualTo(longRevision);
@@ -221,7 +236,7 @@ class CheckedSink implements WatchSink {
         assertThat(fragment && !watch.request().options().fragment()).isFalse();
         if (inFragments == null) {
             takeRoom();
-            watch.responseBegins(batch);
+            watch.responseBegins(batch, headerRevision);
         } else {
             assertThat(inFragments).as("parts are contiguous").isSameAs(watch);
             inFragments = null;
@@ -242,7 +257,7 @@ class CheckedSink implements WatchSink {
     private void take(CheckedWatch watch, EventBatch batch, long headerRevision) {
         written();
         assertThat(headerRevision).isBetween(batch.lastRevision(), store.publishedRevision());
-        watch.events(batch);
+        watch.events(batch, headerRevision);
         delivered += batch.size();
     }
 

@@ -27,6 +27,8 @@ final class CheckedWatch {
     private int seen; // changes of the log that are delivered or not wanted
     private long lastRevision;
     private long lastProgress;
+    private long lastHeader;
+    private long header; // of the response that is in progress
     private boolean inResponse;
     private int seenBefore;
     private long revisionBefore;
@@ -49,6 +51,7 @@ final class CheckedWatch {
             seen = seenBefore;
             lastRevision = revisionBefore;
         }
+        lastHeader = 0; // a new watcher starts after the last event, which may be below the last header
         request = new WatchCreate(request.key(), request.rangeEnd(), nextRevision(), 0, request.options());
         return request;
     }
@@ -91,7 +94,7 @@ final class CheckedWatch {
 
     void progress(long revision) {
         assertThat(revision).isGreaterThanOrEqualTo(lastProgress).isGreaterThanOrEqualTo(lastRevision);
-        assertThat(revision).isGreaterThanOrEqualTo(request.startRevision());
+        assertThat(revision).isGreaterThanOrEqualTo(lastHeader).isGreaterThanOrEqualTo(request.startRevision());
         assertThat(revision).isGreaterThanOrEqualTo(firstRevision - 1);
         lastProgress = revision;
         Change owed = nextOwed();
@@ -100,7 +103,9 @@ final class CheckedWatch {
         }
     }
 
-    void responseBegins(EventBatch batch) {
+    void responseBegins(EventBatch batch, long headerRevision) {
+        assertThat(headerRevision).as("header revisions of %s rise", this).isGreaterThan(lastHeader);
+        header = headerRevision;
         assertThat(batch.change(0).revision())
                 .as("%s does not get the same again", this)
                 .isGreaterThan(lastRevision);
@@ -113,8 +118,9 @@ final class CheckedWatch {
     }
 
     /** Takes the events of a response or of a part of it. */
-    void events(EventBatch batch) {
+    void events(EventBatch batch, long headerRevision) {
         assertThat(inResponse).isTrue();
+        assertThat(headerRevision).as("all fragments have the same header").isEqualTo(header);
         for (int i = 0; i < batch.size(); i++) {
             event(batch.change(i), batch.previous(i));
         }
@@ -126,6 +132,10 @@ final class CheckedWatch {
         if (owed != null && owed.revision() <= lastRevision) {
             throw new AssertionError("revision %d of %s is split before %s".formatted(lastRevision, this, text(owed)));
         }
+        if (owed != null && owed.revision() <= header) {
+            throw new AssertionError("header revision %d, but %s is owed %s".formatted(header, this, text(owed)));
+        }
+        lastHeader = header;
     }
 
     /** Everything that is published was delivered. */

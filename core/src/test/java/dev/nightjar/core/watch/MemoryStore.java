@@ -260,15 +260,15 @@ class MemoryStore implements ChangeSource {
     }
 
     @Override
-    public synchronized @Nullable RevisionChanges revision(long revision) {
+    public synchronized @Nullable RevisionChanges revisions(long fromRevision, long toRevision) {
         if (scanFailure != null) {
             throw scanFailure;
         }
         scans++;
-        if (revision < compacted) {
+        if (fromRevision < compacted) {
             return null;
         }
-        List<Change> changes = copy(revision, revision);
+        List<Change> changes = copy(fromRevision, toRevision);
         Map<Long, byte[]> before = new HashMap<>();
         for (Change change : changes) {
             byte[] previous = previous(change);

@@ -10,6 +10,7 @@ import dev.nightjar.core.mvcc.RevisionChanges;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -99,8 +100,12 @@ final class SequenceStore implements ChangeSource {
     }
 
     @Override
-    public @Nullable RevisionChanges revision(long revision) {
-        return revision < compacted ? null : new ListedChanges(changes(revision), this::previous);
+    public @Nullable RevisionChanges revisions(long fromRevision, long toRevision) {
+        List<Change> changes = LongStream.rangeClosed(fromRevision, toRevision)
+                .mapToObj(SequenceStore::changes)
+                .flatMap(List::stream)
+                .toList();
+        return fromRevision < compacted ? null : new ListedChanges(changes, this::previous);
     }
 
     @Override

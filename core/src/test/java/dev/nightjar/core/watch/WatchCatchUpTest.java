@@ -50,7 +50,7 @@ class WatchCatchUpTest {
                 > put a 55555555
                 > s create a start=2
                 s 0 created @5
-                s 0 @5 PUT a=22222222 c2 m2 v1; PUT a=44444444 c2 m4 v2
+                s 0 @4 PUT a=22222222 c2 m2 v1; PUT a=44444444 c2 m4 v2
                 s 0 @5 PUT a=55555555 c2 m5 v3
                 """);
         assertThat(script.store().scans()).isEqualTo(2);

@@ -87,10 +87,34 @@ class WatchLongRevisionTest {
                 > put a1 7
                 > s create a to=b start=5
                 s 0 created @7
-                s 0 @7 (36) DELETE a1 m6 +
+                s 0 @6 (36) DELETE a1 m6 +
                 s     DELETE a2 m6 +
                 s     DELETE a3 m6
                 s 0 @7 PUT a1=7 c7 m7 v1
+                """);
+    }
+
+    @Test
+    void fragments_deliver_all_that_their_header_covers_although_a_compaction_overtakes_them() {
+        script.check("""
+                > put a1 2
+                > put a2 3
+                > put a3 4
+                > delrange a b
+                > put a1 6
+                > put b 7
+                > s room 1
+                > s create a to=b start=5 fragment
+                s 0 created @7
+                s 0 @6 DELETE a1 m5 ...
+                > put a2 8
+                > compact 8 drop
+                > wait 15000
+                > s room all
+                s 0 @6 DELETE a2 m5 ...
+                s 0 @6 DELETE a3 m5 ...
+                s 0 @6 PUT a1=6 c6 m6 v1
+                s 0 @8 PUT a2=8 c8 m8 v1
                 """);
     }
 
@@ -175,7 +199,7 @@ class WatchLongRevisionTest {
                 > put c 7
                 > compact 7 drop
                 > run
-                s 1 @7 (36) DELETE a1 m6 +
+                s 1 @6 (36) DELETE a1 m6 +
                 s     DELETE a2 m6 +
                 s     DELETE a3 m6
                 """);
@@ -265,7 +289,7 @@ class WatchLongRevisionTest {
                 > compact 7 drop
                 > wait 5000
                 > s room all
-                s 1 @7 (36) DELETE a1 m6 +
+                s 1 @6 (36) DELETE a1 m6 +
                 s     DELETE a2 m6 +
                 s     DELETE a3 m6
                 """);

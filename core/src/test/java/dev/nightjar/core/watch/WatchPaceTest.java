@@ -143,13 +143,13 @@ class WatchPaceTest {
                 > put a 4
                 > s create a start=2
                 s 0 created @4
-                s 0 @4 PUT a=2 c2 m2 v1
+                s 0 @2 PUT a=2 c2 m2 v1
                 > put b 5
                 > wait 5
                 > wait 1
-                s 0 @5 PUT a=3 c2 m3 v2
+                s 0 @3 PUT a=3 c2 m3 v2
                 > wait 6
-                s 0 @5 PUT a=4 c2 m4 v3
+                s 0 @4 PUT a=4 c2 m4 v3
                 """);
         assertThat(past.store().scans()).as("what is left is kept meanwhile").isEqualTo(1);
     }
@@ -165,7 +165,7 @@ class WatchPaceTest {
                 > put k 5
                 > s create k start=3 prev
                 s 0 created @5
-                s 0 @5 PUT k=%1$s c2 m3 v2 was k=2 c2 m2 v1
+                s 0 @3 PUT k=%1$s c2 m3 v2 was k=2 c2 m2 v1
                 > compact 5 drop
                 > put b 6
                 > wait 6

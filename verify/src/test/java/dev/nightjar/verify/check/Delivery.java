@@ -13,7 +13,7 @@ public sealed interface Delivery {
     record Created(long revision) implements Delivery {}
 
     /** One response with events, its fragments joined. */
-    record Events(List<Event> events) implements Delivery {
+    record Events(long headerRevision, List<Event> events) implements Delivery {
         long firstRevision() {
             return events.getFirst().getKv().getModRevision();
         }

@@ -83,7 +83,7 @@ public final class StreamLog {
             }
             log.add(new Delivery.Canceled(response.getCompactRevision()));
         } else if (response.getEventsCount() > 0) {
-            log.add(new Delivery.Events(response.getEventsList()));
+            log.add(new Delivery.Events(response.getHeader().getRevision(), response.getEventsList()));
         } else {
             log.add(progress(response));
         }
@@ -103,6 +103,9 @@ public final class StreamLog {
         if (response.getWatchId() != before.getWatchId() || response.getEventsCount() == 0) {
             violations.add("another response between the parts of one: " + text(response));
             return response;
+        }
+        if (response.getHeader().getRevision() != before.getHeader().getRevision()) {
+            violations.add("fragments of one response with different header revisions: " + text(response));
         }
         List<Event> rest = response.getEventsList();
         WatchResponse sum = before.toBuilder()

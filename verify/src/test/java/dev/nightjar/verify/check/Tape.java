@@ -86,7 +86,7 @@ public final class Tape implements ClientInterceptor {
     public record Held(int watches, long revision) {}
 
     /** Fails if a watch broke a promise. */
-    public Held check() {
+    public Held check(WatchChecks checks) {
         History history;
         List<TapedStream> taped;
         synchronized (this) {
@@ -102,7 +102,7 @@ public final class Tape implements ClientInterceptor {
         if (watches > 0) {
             LOG.info("held {} watches against {} revisions", watches, history.revision());
         }
-        WatchChecks.assertKept(logs, history);
+        checks.assertKept(logs, history);
         return new Held(watches, history.revision());
     }
 

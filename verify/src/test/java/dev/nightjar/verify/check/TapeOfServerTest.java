@@ -36,6 +36,6 @@ class TapeOfServerTest {
             assertThat(call.next().getEventsCount()).isEqualTo(1);
         }
         tape.end();
-        assertThat(tape.check()).isEqualTo(new Tape.Held(1, 2));
+        assertThat(tape.check(WatchChecks.ALL)).isEqualTo(new Tape.Held(1, 2));
     }
 }

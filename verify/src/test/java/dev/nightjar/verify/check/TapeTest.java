@@ -49,7 +49,9 @@ class TapeTest {
         watch();
         put(2);
         progress(2);
-        assertThatThrownBy(tape::check).isInstanceOf(AssertionError.class).hasMessageContaining("missing at the end");
+        assertThatThrownBy(() -> tape.check(WatchChecks.ALL))
+                .isInstanceOf(AssertionError.class)
+                .hasMessageContaining("missing at the end");
     }
 
     @Test
@@ -57,13 +59,13 @@ class TapeTest {
         watch();
         put(3);
         progress(3);
-        assertThatCode(tape::check).doesNotThrowAnyException();
+        assertThatCode(() -> tape.check(WatchChecks.ALL)).doesNotThrowAnyException();
     }
 
     @Test
     void one_revision_belongs_to_one_write() {
         put(2);
         put(2);
-        assertThatThrownBy(tape::check).isInstanceOf(AssertionError.class);
+        assertThatThrownBy(() -> tape.check(WatchChecks.ALL)).isInstanceOf(AssertionError.class);
     }
 }

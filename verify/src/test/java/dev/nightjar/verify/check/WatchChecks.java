@@ -9,16 +9,29 @@ import java.util.Collection;
 import java.util.List;
 
 /** Holds logs of watches against history; stateless. */
-public final class WatchChecks {
+public enum WatchChecks {
+    /** Every rule. */
+    ALL(WatchRule.ALL),
+
+    /** The rules that etcd keeps: it breaks {@link HeaderRevision} for a watcher more than 1,000 revisions behind. */
+    ETCD(WatchRule.ALL.stream()
+            .filter(rule -> !(rule instanceof HeaderRevision))
+            .toList());
+
     /** Violations told in full; a broken watch tends to break again at each event. */
     private static final int TOLD = 20;
 
-    private WatchChecks() {}
+    @SuppressWarnings("ImmutableEnumChecker") // an unmodifiable list of stateless rules
+    private final List<WatchRule> rules;
+
+    WatchChecks(List<WatchRule> rules) {
+        this.rules = rules;
+    }
 
     /** All broken promises of one watch. */
-    public static List<String> violations(WatchLog log, History history) {
+    public List<String> violations(WatchLog log, History history) {
         List<String> all = new ArrayList<>();
-        for (WatchRule rule : WatchRule.ALL) {
+        for (WatchRule rule : rules) {
             for (String violation : rule.violations(log, history)) {
                 all.add(rule.getClass().getSimpleName() + ": " + violation);
             }
@@ -27,7 +40,7 @@ public final class WatchChecks {
     }
 
     /** Fails if a stream or one of its watches broke a promise. */
-    public static void assertKept(Collection<StreamLog> streams, History history) {
+    public void assertKept(Collection<StreamLog> streams, History history) {
         List<String> all = new ArrayList<>();
         for (StreamLog stream : streams) {
             all.addAll(stream.violations());

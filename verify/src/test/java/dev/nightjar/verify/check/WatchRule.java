@@ -17,6 +17,7 @@ interface WatchRule {
             new Reliable(),
             new Resumable(),
             new Bookmarkable(),
+            new HeaderRevision(),
             new Filtered(),
             new Content(),
             new PreviousValue());

@@ -100,9 +100,9 @@ class WatchRuleTest {
         assertThat(broken(
                         created(1),
                         batch(2),
-                        new Delivery.Events(stripped(both.subList(0, 1))),
-                        new Delivery.Events(stripped(both.subList(1, 2)))))
-                .containsExactly("Atomic");
+                        response(stripped(both.subList(0, 1))),
+                        response(stripped(both.subList(1, 2)))))
+                .containsExactly("Atomic", "HeaderRevision");
     }
 
     @Test
@@ -112,19 +112,13 @@ class WatchRuleTest {
 
     @Test
     void reliable_sees_half_a_revision() {
-        assertThat(broken(
-                        created(1),
-                        batch(2),
-                        new Delivery.Events(stripped(history.at(3).subList(0, 1)))))
+        assertThat(broken(created(1), batch(2), response(stripped(history.at(3).subList(0, 1)))))
                 .containsExactly("Reliable");
     }
 
     @Test
     void reliable_sees_the_wrong_order_inside_a_revision() {
-        assertThat(broken(
-                        created(1),
-                        batch(2),
-                        new Delivery.Events(stripped(history.at(3).reversed()))))
+        assertThat(broken(created(1), batch(2), response(stripped(history.at(3).reversed()))))
                 .containsExactly("Reliable");
     }
 
@@ -162,6 +156,22 @@ class WatchRuleTest {
     }
 
     @Test
+    void header_revision_may_cover_changes_that_the_watch_does_not_want() {
+        request.addFilters(WatchCreateRequest.FilterType.NODELETE);
+        assertThat(broken(created(1), withHeader(4, 2, 3), withHeader(6, 5))).isEmpty();
+    }
+
+    @Test
+    void header_revision_sees_a_header_that_covers_an_undelivered_event() {
+        assertThat(broken(created(1), withHeader(4, 2, 3), withHeader(5, 4, 5))).containsExactly("HeaderRevision");
+    }
+
+    @Test
+    void header_revision_sees_a_header_below_the_last_event() {
+        assertThat(broken(created(1), withHeader(2, 2, 3))).containsExactly("HeaderRevision");
+    }
+
+    @Test
     void filtered_sees_a_key_out_of_range() {
         assertThat(broken(created(5), batch(6))).contains("Filtered");
     }
@@ -182,8 +192,7 @@ class WatchRuleTest {
         Event.Builder creation = right.toBuilder();
         creation.getKvBuilder().setCreateRevision(2);
         for (Event.Builder wrong : List.of(value, version, creation)) {
-            assertThat(broken(created(4), new Delivery.Events(List.of(wrong.build()))))
-                    .containsExactly("Content");
+            assertThat(broken(created(4), response(List.of(wrong.build())))).containsExactly("Content");
         }
     }
 
@@ -191,8 +200,7 @@ class WatchRuleTest {
     void content_sees_a_deletion_that_carries_a_value() {
         Event.Builder wrong = stripped(history.at(4)).getFirst().toBuilder();
         wrong.getKvBuilder().setValue(ByteString.copyFromUtf8("2"));
-        assertThat(broken(created(3), new Delivery.Events(List.of(wrong.build()))))
-                .containsExactly("Content");
+        assertThat(broken(created(3), response(List.of(wrong.build())))).containsExactly("Content");
     }
 
     @Test
@@ -218,15 +226,14 @@ class WatchRuleTest {
         request.setPrevKv(true);
         Event.Builder wrong = history.at(4).getFirst().toBuilder();
         wrong.getPrevKvBuilder().setValue(ByteString.copyFromUtf8("1"));
-        assertThat(broken(created(3), new Delivery.Events(List.of(wrong.build()))))
-                .containsExactly("PreviousValue");
+        assertThat(broken(created(3), response(List.of(wrong.build())))).containsExactly("PreviousValue");
     }
 
     /** The names of the rules that the log breaks, each once. */
     private List<String> broken(Delivery... deliveries) {
         WatchLog log = new WatchLog(request.build());
         Arrays.asList(deliveries).forEach(log::add);
-        return WatchChecks.violations(log, history).stream()
+        return WatchChecks.ALL.violations(log, history).stream()
                 .map(violation -> violation.substring(0, violation.indexOf(':')))
                 .distinct()
                 .toList();
@@ -244,12 +251,20 @@ class WatchRuleTest {
         return new Delivery.Canceled(compactRevision);
     }
 
+    private static Delivery response(List<Event> events) {
+        return new Delivery.Events(events.getLast().getKv().getModRevision(), events);
+    }
+
+    private Delivery withHeader(long headerRevision, long... revisions) {
+        return new Delivery.Events(headerRevision, stripped(events(revisions)));
+    }
+
     private Delivery batch(long... revisions) {
-        return new Delivery.Events(stripped(events(revisions)));
+        return response(stripped(events(revisions)));
     }
 
     private Delivery withPrevious(long... revisions) {
-        return new Delivery.Events(events(revisions));
+        return response(events(revisions));
     }
 
     private List<Event> events(long... revisions) {

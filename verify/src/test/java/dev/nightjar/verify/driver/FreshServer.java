@@ -118,7 +118,7 @@ public final class FreshServer implements BeforeEachCallback, AfterEachCallback,
         if (tape != null) {
             tape.end();
             if (isSound) {
-                var _ = tape.check();
+                var _ = tape.check(kind.watchChecks());
             }
         }
         if (directory != null && isSound) {

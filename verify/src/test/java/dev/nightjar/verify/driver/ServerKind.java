@@ -4,6 +4,7 @@
  */
 package dev.nightjar.verify.driver;
 
+import dev.nightjar.verify.check.WatchChecks;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -33,6 +34,11 @@ public enum ServerKind {
 
     public boolean isNightjar() {
         return !isEtcd();
+    }
+
+    /** The guarantees that watches have on this kind of server. */
+    public WatchChecks watchChecks() {
+        return isEtcd() ? WatchChecks.ETCD : WatchChecks.ALL;
     }
 
     /** Whether this is one of three members, and no leader. */

@@ -248,7 +248,7 @@ final class ClusterRound {
         try (ApiClient api = new ApiClient(cluster.endpoint(cluster.running().getFirst()))) {
             tellHistory(api, revision);
         }
-        WatchChecks.assertKept(
+        WatchChecks.ALL.assertKept(
                 watchers.stream().flatMap(watcher -> watcher.streams().stream()).toList(), history);
         synchronized (calls) {
             assertThat(RevisionOrder.violations(answers)).isEmpty();
@@ -274,7 +274,7 @@ final class ClusterRound {
         ledger.tell(history, revision, at -> seen.getOrDefault(at, List.of()));
         WatchCreateRequest.Builder again =
                 WatchCall.prefix(prefix).setStartRevision(first).setPrevKv(true);
-        WatchChecks.assertKept(List.of(replay(api, again, revision)), history);
+        WatchChecks.ALL.assertKept(List.of(replay(api, again, revision)), history);
     }
 
     private boolean isOfRegister(ByteString key) {

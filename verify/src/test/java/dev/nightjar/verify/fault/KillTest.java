@@ -15,7 +15,6 @@ import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.check.StreamLog;
-import dev.nightjar.verify.check.WatchChecks;
 import dev.nightjar.verify.check.WatchLog;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Commands;
@@ -194,7 +193,7 @@ class KillTest {
             StreamLog log = replay(call, revision);
             Map<Long, List<Event>> seen = WatchLog.eventsByRevision(log.watches().stream());
             ledger.tell(history, revision, at -> seen.getOrDefault(at, List.of()));
-            WatchChecks.assertKept(List.of(log), history);
+            fresh.kind().watchChecks().assertKept(List.of(log), history);
             assertThat(log.watches().getFirst().lastKnownRevision()).isEqualTo(revision);
             assertThat(everything(api, 0)).isEqualTo(Map.copyOf(history.live()));
             long before = rememberedHash.getHashRevision();

@@ -12,7 +12,6 @@ import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.check.Operation;
 import dev.nightjar.verify.check.StreamLog;
-import dev.nightjar.verify.check.WatchChecks;
 import dev.nightjar.verify.check.WatchLog;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.FreshServer;
@@ -220,7 +219,7 @@ class RandomWatchTest {
         history.compacted(compacted);
         List<StreamLog> streams =
                 clients.stream().flatMap(client -> client.streams().stream()).toList();
-        WatchChecks.assertKept(streams, history);
+        fresh.kind().watchChecks().assertKept(streams, history);
         List<WatchLog> watches =
                 streams.stream().flatMap(stream -> stream.watches().stream()).toList();
         long events = watches.stream().mapToLong(watch -> watch.events().size()).sum();

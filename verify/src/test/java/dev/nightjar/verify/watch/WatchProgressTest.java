@@ -13,7 +13,6 @@ import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.check.Operation;
 import dev.nightjar.verify.check.StreamLog;
-import dev.nightjar.verify.check.WatchChecks;
 import dev.nightjar.verify.check.WireText;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.FreshServer;
@@ -215,7 +214,7 @@ class WatchProgressTest {
                 log.accept(call.next());
             }
         }
-        WatchChecks.assertKept(List.of(log), history);
+        fresh.kind().watchChecks().assertKept(List.of(log), history);
     }
 
     /** Each revision is an event of the watch, so that a bookmark must name the last one that was told. */

@@ -13,7 +13,6 @@ import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.check.Operation;
 import dev.nightjar.verify.check.StreamLog;
-import dev.nightjar.verify.check.WatchChecks;
 import dev.nightjar.verify.check.WatchLog;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
@@ -51,7 +50,7 @@ class WatchSlowReaderTest {
             puts(600, 10_000);
             readAll(call);
         }
-        WatchChecks.assertKept(List.of(log), history);
+        fresh.kind().watchChecks().assertKept(List.of(log), history);
         assertThat(log.watches()).hasSize(30).noneMatch(WatchLog::isCanceled);
     }
 
@@ -65,7 +64,7 @@ class WatchSlowReaderTest {
             }
             readAll(call);
         }
-        WatchChecks.assertKept(List.of(log), history);
+        fresh.kind().watchChecks().assertKept(List.of(log), history);
         assertThat(log.watches()).hasSize(100).noneMatch(WatchLog::isCanceled);
     }
 
@@ -80,7 +79,7 @@ class WatchSlowReaderTest {
             history.compacted(compacted);
             readAll(call);
         }
-        WatchChecks.assertKept(List.of(log), history);
+        fresh.kind().watchChecks().assertKept(List.of(log), history);
         assertThat(log.watches()).hasSize(20);
         if (kind.isEtcd()) { // on Nightjar only who needs more than ten seconds for the rest
             assertThat(log.watches()).anyMatch(WatchLog::isCanceled);
@@ -151,7 +150,7 @@ class WatchSlowReaderTest {
             history.compacted(history.revision());
             readAll(call);
         }
-        WatchChecks.assertKept(List.of(log), history);
+        fresh.kind().watchChecks().assertKept(List.of(log), history);
         assertThat(log.watches().getFirst().events())
                 .filteredOn(event -> event.getType() == Event.EventType.DELETE)
                 // etcd leaves out a previous value that is below the compacted revision when the event is sent, and a
@@ -176,7 +175,7 @@ class WatchSlowReaderTest {
                 log.accept(call.next());
             }
         }
-        WatchChecks.assertKept(List.of(log), history);
+        fresh.kind().watchChecks().assertKept(List.of(log), history);
         assertThat(log.watches().getFirst().events()).hasSize(300);
     }
 

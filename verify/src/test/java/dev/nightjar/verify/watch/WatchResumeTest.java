@@ -1,0 +1,73 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.watch;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.api.etcdserverpb.WatchResponse;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.OnEveryServer;
+import dev.nightjar.verify.driver.Relay;
+import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.WatchCall;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A client that resumes at the header revision plus one, as APISIX does, and loses its connection after each response. */
+@OnEveryServer
+class WatchResumeTest {
+    @RegisterExtension
+    final FreshServer fresh;
+
+    WatchResumeTest(ServerKind kind) {
+        fresh = new FreshServer(kind);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {900, 1500})
+    void gets_every_event_of_a_long_history(int events) {
+        assumeTrue(events <= 1000 || fresh.kind().isNightjar(), "etcd loses events beyond 1,000 revisions");
+        assertGetsEveryPut(events, 1000, WatchCall.prefix("k/"));
+    }
+
+    /** More than the 16 MiB at which a fragmented response ends. */
+    @Test
+    void gets_every_event_of_fragmented_responses() {
+        assertGetsEveryPut(20, 1 << 20, WatchCall.prefix("k/").setFragment(true));
+    }
+
+    private void assertGetsEveryPut(int puts, int valueBytes, WatchCreateRequest.Builder watch) {
+        ByteString value = ByteString.copyFrom(new byte[valueBytes]);
+        long last = fresh.api().hurry(puts, i -> ApiClient.putRequest("k/" + i, value));
+        List<Long> revisions = new ArrayList<>();
+        try (Relay relay = new Relay(fresh.server())) {
+            long header = 0;
+            while (header < last) {
+                try (ApiClient api = new ApiClient(relay.endpoint());
+                        WatchCall call = WatchCall.open(api)) {
+                    call.created(watch.setStartRevision(header + 1));
+                    for (WatchResponse fragment : call.until(response -> !response.getFragment())) {
+                        fragment.getEventsList()
+                                .forEach(event -> revisions.add(event.getKv().getModRevision()));
+                        header = fragment.getHeader().getRevision();
+                    }
+                    relay.tear();
+                }
+            }
+        }
+        assertThat(revisions)
+                .hasSize(puts)
+                .isEqualTo(LongStream.rangeClosed(2, last).boxed().toList());
+    }
+}
