@@ -118,8 +118,10 @@ final class ObserveCall implements RawCall.Listener {
                     Contest.prefixEnd(election).toByteArray(),
                     revision + 1);
         } else {
-            send(leader, revision);
-            watch(election, leader.getKey(), new byte[0], leader.getModRevision() + 1);
+            // The key was read after the revision and may be newer; if it is older, its revision may be compacted.
+            long current = Math.max(revision, leader.getModRevision());
+            send(leader, current);
+            watch(election, leader.getKey(), new byte[0], current + 1);
         }
     }
 

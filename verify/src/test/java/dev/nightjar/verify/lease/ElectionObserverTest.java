@@ -26,7 +26,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** An observer of an election that does not read what it is told, at a server whose heap could not hold it. */
+/** Observers of an election, on a server whose heap could not hold all that a slow one has yet to read. */
 @OnEveryServer
 class ElectionObserverTest {
     private static final ByteString NAME = ByteString.copyFromUtf8("n");
@@ -68,6 +68,30 @@ class ElectionObserverTest {
         byte[] bytes = new byte[VALUE_BYTES];
         ByteBuffer.wrap(bytes).putInt(number);
         return ByteString.copyFrom(bytes);
+    }
+
+    @Test
+    void a_leader_older_than_the_last_compaction_is_reported_once() throws Exception {
+        LeaderKey leader = fresh.api()
+                .election()
+                .campaign(CampaignRequest.newBuilder()
+                        .setName(NAME)
+                        .setValue(value(0))
+                        .build())
+                .getLeader();
+        fresh.api().put("other", "1");
+        fresh.api().compact(fresh.api().put("other", "2"));
+        ClientCall<LeaderRequest, LeaderResponse> observer = observe();
+        observer.request(2);
+        assertThat(heard.poll(60, TimeUnit.SECONDS)).isZero();
+        var _ = fresh.api()
+                .election()
+                .proclaim(ProclaimRequest.newBuilder()
+                        .setLeader(leader)
+                        .setValue(value(1))
+                        .build());
+        assertThat(heard.poll(60, TimeUnit.SECONDS)).isOne();
+        observer.cancel("test is over", null);
     }
 
     @Test
