@@ -7,6 +7,7 @@ package dev.nightjar.wire;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.http.DefaultHttpContent;
+import io.netty.handler.codec.http.HttpServerCodec;
 import io.netty.handler.codec.http.LastHttpContent;
 import java.util.Map;
 import java.util.function.Function;
@@ -15,7 +16,11 @@ import java.util.function.Function;
 @SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
 final class Http1Call extends SoleCall {
 
+    /** Enough for the framing of a few chunks; the buffer grows for more. */
+    private static final int FRAMING_BYTES = 64;
+
     private final Http1Exchange exchange;
+    private final LineChunkEncoder chunks = new LineChunkEncoder();
 
     Http1Call(
             Http1Connection connection,
@@ -56,6 +61,31 @@ final class Http1Call extends SoleCall {
         } else {
             write(new DefaultHttpContent(piece), piece.readableBytes());
         }
+    }
+
+    @Override
+    public boolean isChunked() {
+        return exchange.supportsChunks();
+    }
+
+    @Override
+    public void sendLines(ByteBuf lines, long missingBytes) {
+        if (isOver() || !lines.isReadable() || !isChunked()) {
+            send(lines);
+            return;
+        }
+        ByteBuf encoded = buffer(lines.readableBytes() + FRAMING_BYTES);
+        try {
+            chunks.encode(lines, missingBytes, encoded);
+        } catch (RuntimeException | Error e) {
+            encoded.release();
+            ctx().close(); // nothing can follow an unfinished chunk
+            throw e;
+        } finally {
+            lines.release();
+        }
+        // Bypasses the codec, which would wrap the bytes in a chunk of its own.
+        write(ctx().pipeline().context(HttpServerCodec.class), encoded, encoded.readableBytes());
     }
 
     @Override

@@ -214,11 +214,15 @@ final class Http1Exchange implements HttpExchange {
         leaves(ctx.writeAndFlush(withHeaders(response, contentType, extra)));
     }
 
+    boolean supportsChunks() {
+        return request.protocolVersion().compareTo(HttpVersion.HTTP_1_1) >= 0;
+    }
+
     /** The beginning of an answer that comes in pieces. */
     HttpResponse head(int status, String contentType, Map<String, String> extra) {
         var response = new DefaultHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.valueOf(status));
         if (!extra.containsKey(HttpHeaderNames.CONTENT_LENGTH.toString())) {
-            boolean chunks = request.protocolVersion().compareTo(HttpVersion.HTTP_1_1) >= 0;
+            boolean chunks = supportsChunks();
             HttpUtil.setTransferEncodingChunked(response, chunks);
             staysOpen &= chunks; // an old client knows an end only by the connection's
         }

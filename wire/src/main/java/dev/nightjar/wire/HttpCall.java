@@ -28,6 +28,21 @@ public interface HttpCall extends CallConnection {
     /** Queues a piece of the answer's body, and takes the buffer over. Does nothing but release after the end. */
     void send(ByteBuf piece);
 
+    /** Whether a response without a content-length is sent in HTTP/1.1 chunks. Any thread. */
+    default boolean isChunked() {
+        return false;
+    }
+
+    /**
+     * Like {@link #send}, for a response without a content-length. If it {@linkplain #isChunked is chunked}, each line
+     * with its line break is exactly one chunk, even a line that takes several calls.
+     *
+     * @param missingBytes how many bytes of the last line are still to come; 0 if {@code lines} ends with a line break
+     */
+    default void sendLines(ByteBuf lines, long missingBytes) {
+        send(lines);
+    }
+
     /**
      * Counts bytes that the caller keeps until the client takes them among those that all clients have left unread; a
      * negative number when they are no longer kept.

@@ -7,6 +7,8 @@ package dev.nightjar.wire;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** One gRPC call at the level of bytes. Owned by its event loop: all methods are called on it. */
 public interface RawCall extends CallConnection {
@@ -28,6 +30,16 @@ public interface RawCall extends CallConnection {
      * nothing else is sent in between. A call that sends parts is not writable while some hundred kilobytes are queued.
      */
     void sendPart(ByteBuf part, boolean first);
+
+    /**
+     * Returns a meter for the next message of a stream that is sent in parts, or null if the call needs only the length
+     * in its prefix. A call that transcodes messages may have to know the transcoded length first: before the first
+     * {@link #sendPart}, the latest meter must have been given all fields of the message, without the prefix and with
+     * the elements of a repeated field together. It borrows the buffers, and may be used by any one thread at a time.
+     */
+    default @Nullable Consumer<ByteBuf> newMeter() {
+        return null;
+    }
 
     /**
      * Sends the only message of an answer and ends the call with status OK; takes over the buffer. Unlike {@link #send}

@@ -70,9 +70,14 @@ abstract class SoleCall implements HttpCall {
 
     /** Writes a message that has so many bytes of an answer. */
     final ChannelFuture write(Object message, int bytes) {
+        return write(ctx, message, bytes);
+    }
+
+    /** The same, skipping the handler of {@code from} and all that are farther from the socket. */
+    final ChannelFuture write(ChannelHandlerContext from, Object message, int bytes) {
         queuedBytes += bytes;
         config.unread().add(bytes);
-        return ctx.writeAndFlush(message).addListener(written -> {
+        return from.writeAndFlush(message).addListener(written -> {
             queuedBytes -= bytes;
             config.unread().add(-bytes);
             wakeLater();

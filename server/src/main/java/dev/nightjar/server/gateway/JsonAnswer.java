@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class JsonAnswer {
 
-    private static final int PREFIX_BYTES = 5;
+    static final int PREFIX_BYTES = 5;
 
     private static final Base64.Encoder BASE64 = Base64.getEncoder();
 
@@ -85,20 +85,37 @@ final class JsonAnswer {
      * @param in the answer's next bytes; the last few are left in it if they are the beginning of something
      */
     void write(ByteBuf in, ByteBuf out) {
-        boolean goesOn = true;
-        while (goesOn) {
-            Part inner = open.peek();
+        boolean ended;
+        do {
+            ended = writeMessage(in, out);
+        } while (ended);
+    }
+
+    /** Like {@link #write}, but stops at the end of a message; returns whether it got there. */
+    boolean writeMessage(ByteBuf in, ByteBuf out) {
+        boolean goesOn = isInMessage() || begin(in, out);
+        while (goesOn && isInMessage()) {
+            Part inner = open.element();
             FieldDescriptor unfinished = text;
             if (unfinished != null) {
                 goesOn = writeText(unfinished, in, out);
-            } else if (inner == null) {
-                goesOn = begin(in, out);
             } else if (inner.missingBytes > 0) {
                 goesOn = writeField(inner, in, out);
             } else {
                 end(inner, out);
             }
         }
+        return goesOn;
+    }
+
+    /** Begins a message that comes without a prefix and lasts until {@link #endMessage}. */
+    void beginMessage(ByteBuf out) {
+        begin(Long.MAX_VALUE, out);
+    }
+
+    /** Ends a message without a prefix, after a whole field. */
+    void endMessage(ByteBuf out) {
+        end(open.element(), out);
     }
 
     /** Whether a part of a message is still to come. */
@@ -111,10 +128,14 @@ final class JsonAnswer {
             return false;
         }
         in.skipBytes(1);
-        open.push(new Part(type, in.readUnsignedInt()));
+        begin(in.readUnsignedInt(), out);
+        return true;
+    }
+
+    private void begin(long messageBytes, ByteBuf out) {
+        open.push(new Part(type, messageBytes));
         ascii(out, before);
         out.writeByte('{');
-        return true;
     }
 
     private void end(Part inner, ByteBuf out) {

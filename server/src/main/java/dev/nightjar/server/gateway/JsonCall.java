@@ -213,7 +213,15 @@ final class JsonCall implements RawCall, HttpCall.Listener {
 
     @Override
     public void sendPart(ByteBuf part, boolean first) {
+        if (first) {
+            output.beginParts();
+        }
         send(part, first ? 1 : 0, first ? PREFIX_BYTES : 0);
+    }
+
+    @Override
+    public @Nullable Consumer<ByteBuf> newMeter() {
+        return output.newMeter();
     }
 
     private void send(ByteBuf framed, int messages, int prefixBytes) {

@@ -12,6 +12,7 @@ import io.netty.buffer.ByteBufUtil;
 import io.netty.handler.codec.ByteToMessageDecoder;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +26,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Up to {@link #PIECE_BYTES} become JSON on the loop at once. What is longer waits, and another thread makes the next
  * piece when the client takes it: a client that does not read costs no work.
+ *
+ * <p>Over HTTP/1.1 each message of a stream is exactly one chunk, because clients such as etcd3gw parse chunk by chunk.
  */
 final class JsonOutput {
 
@@ -41,6 +44,15 @@ final class JsonOutput {
     /** Another thread's while it makes a piece. */
     private final JsonAnswer answers;
 
+    /** Drives {@link #answers} if each message is to be one chunk. */
+    private final SizedJsonLines lines;
+
+    /** Measures the next message that will come in parts. */
+    private @Nullable JsonMeter partsMeter;
+
+    /** Size of the JSON of the latest message that came in parts. */
+    private long partsLineBytes;
+
     /** What is no JSON yet: more than a piece, or the first bytes of something whose rest is to come. */
     private @Nullable ByteBuf waiting;
 
@@ -56,9 +68,34 @@ final class JsonOutput {
         this.call = call;
         this.http = http;
         this.target = target;
-        answers = target.givesOneAnswer()
+        answers = converter(target);
+        lines = new SizedJsonLines(answers, () -> new JsonMeter(converter(target)), PIECE_BYTES);
+    }
+
+    private static JsonAnswer converter(Target target) {
+        return target.givesOneAnswer()
                 ? new JsonAnswer(target.response().getDescriptorForType(), "", "")
                 : new JsonAnswer(target.response().getDescriptorForType(), "{\"result\":", "}\n");
+    }
+
+    private boolean isChunkPerMessage() {
+        return !target.givesOneAnswer() && http.isChunked();
+    }
+
+    /** See {@link dev.nightjar.wire.RawCall#newMeter}. */
+    @Nullable
+    Consumer<ByteBuf> newMeter() {
+        if (!isChunkPerMessage()) {
+            return null;
+        }
+        partsMeter = new JsonMeter(converter(target));
+        return partsMeter::add;
+    }
+
+    /** Notes that the next bytes begin a message that comes in parts. */
+    void beginParts() {
+        partsLineBytes = partsMeter == null ? 0 : partsMeter.finish();
+        partsMeter = null;
     }
 
     /** Sends messages, or a part of one, and takes the buffer over. */
@@ -77,7 +114,7 @@ final class JsonOutput {
             return;
         }
         try {
-            respond(200, json(framed), BY_GRPC);
+            respond(200, json(framed, 0), BY_GRPC);
         } finally {
             framed.release();
         }
@@ -97,26 +134,27 @@ final class JsonOutput {
     void advance() {
         ByteBuf all = waiting;
         if (all != null && !isFull()) {
-            put(json(all));
+            put(json(all, partsLineBytes));
             if (!all.isReadable()) {
                 drop();
             }
         } else if (all != null && !making && http.isWritable()) {
             making = true;
-            ByteBuf piece = all.retainedSlice(all.readerIndex(), PIECE_BYTES);
-            call.elsewhere(() -> make(piece));
+            ByteBuf view = all.retainedSlice();
+            long lastLineBytes = partsLineBytes;
+            call.elsewhere(() -> make(view, lastLineBytes));
         }
         countWaiting();
     }
 
     /** On another thread: what the loop is to do then. */
-    private Runnable make(ByteBuf piece) {
+    private Runnable make(ByteBuf view, long lastLineBytes) {
         try {
-            ByteBuf json = json(piece);
-            int bytes = PIECE_BYTES - piece.readableBytes();
+            ByteBuf json = json(view, lastLineBytes);
+            int bytes = view.readerIndex();
             return () -> made(json, bytes);
         } finally {
-            piece.release();
+            view.release();
         }
     }
 
@@ -139,11 +177,19 @@ final class JsonOutput {
         }
     }
 
-    private ByteBuf json(ByteBuf framed) {
-        ByteBuf json = http.buffer(framed.readableBytes() * 3 / 2); // base64 takes a third more
+    /** Converts and consumes up to {@link #PIECE_BYTES}; see {@link SizedJsonLines#write}. */
+    private ByteBuf json(ByteBuf framed, long lastLineBytes) {
+        int bytes = Math.min(framed.readableBytes(), PIECE_BYTES);
+        ByteBuf json = http.buffer(bytes * 3 / 2); // base64 takes a third more
         boolean written = false;
         try {
-            answers.write(framed, json);
+            if (isChunkPerMessage()) {
+                lines.write(framed, lastLineBytes, json);
+            } else {
+                ByteBuf slice = framed.slice(framed.readerIndex(), bytes);
+                answers.write(slice, json);
+                framed.skipBytes(slice.readerIndex());
+            }
             written = true;
             return json;
         } finally {
@@ -158,7 +204,11 @@ final class JsonOutput {
             begun = true;
             http.begin(200, JSON, BY_GRPC);
         }
-        http.send(json);
+        if (isChunkPerMessage()) {
+            http.sendLines(json, lines.missingBytes());
+        } else {
+            http.send(json);
+        }
     }
 
     /** Ends the answer when all that waits has been sent. */

@@ -11,6 +11,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
 import io.netty.util.AttributeKey;
 import java.net.SocketAddress;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
@@ -122,6 +123,11 @@ public abstract class ForwardingCall implements RawCall {
     @Override
     public void sendPart(ByteBuf part, boolean first) {
         call.sendPart(part, first);
+    }
+
+    @Override
+    public @Nullable Consumer<ByteBuf> newMeter() {
+        return call.newMeter();
     }
 
     @Override

@@ -21,11 +21,13 @@ import dev.nightjar.wire.RawCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.util.NetUtil;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.ArrayDeque;
 import java.util.Objects;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -54,6 +56,9 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     private final ResponseBuffer.Pool buffers;
     private @Nullable ResponseBuffer out;
     private @Nullable Unfinished unfinished;
+
+    /** The call's meter for the next long response; null if it needs none. */
+    private @Nullable Consumer<ByteBuf> meter;
 
     /** What the engine said to other watchers in the middle of a response in parts, such as that one was overtaken. */
     private final ArrayDeque<Responses> heldBack = new ArrayDeque<>(0);
@@ -241,6 +246,13 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         return current;
     }
 
+    @Override
+    public @Nullable Consumer<EventBatch> newMeter() {
+        Consumer<ByteBuf> fields = call.newMeter();
+        meter = fields;
+        return fields == null ? null : batch -> fields.accept(Unpooled.wrappedBuffer(encoder.part(batch)));
+    }
+
     /** No more requests are read until the end, as their answers would have to wait for it. */
     @Override
     public void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes) {
@@ -279,8 +291,11 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
             ByteBuf part = call.buffer(EventHead.MAX_BYTES + Math.toIntExact(batch.encodedBytes()));
             if (!current.begun) {
                 encoder.head(part, current.watchId, current.head, current.eventBytes);
+                if (meter != null) {
+                    meter.accept(part.slice().skipBytes(Proto.PREFIX_BYTES));
+                }
             }
-            encoder.part(part, batch);
+            part.writeBytes(encoder.part(batch));
             call.sendPart(part, !current.begun);
         }
         unfinished = last ? null : current.goesOn();

@@ -110,11 +110,11 @@ final class WatchEncoder {
         out.writeBytes(bytes, 0, head.put(bytes, 0, watchId, false, eventBytes));
     }
 
-    /** Writes events and nothing else. */
-    void part(ByteBuf out, EventBatch batch) {
+    /** Encodes events and nothing else. */
+    byte[] part(EventBatch batch) {
         byte[] events = new byte[Math.toIntExact(batch.encodedBytes())];
         put(events, 0, batch);
-        out.writeBytes(events);
+        return events;
     }
 
     private static void put(byte[] out, int place, EventBatch batch) {

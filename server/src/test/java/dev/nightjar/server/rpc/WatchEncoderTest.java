@@ -136,7 +136,7 @@ final class WatchEncoderTest {
                 if (i != 3) {
                     ByteBuf parts = Unpooled.buffer();
                     encoder.head(parts, IDS[i], head, Math.toIntExact(batch.encodedBytes()));
-                    encoder.part(parts, batch);
+                    parts.writeBytes(encoder.part(batch));
                     assertThat(parts).isEqualTo(encoded.getLast());
                 }
             }

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** aetcd, an asynchronous client for Python. */
+/** Clients for Python: aetcd over gRPC, and OpenStack's etcd3gw over the JSON gateway. */
 @OnEveryServer
 @Tag("python")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
@@ -31,8 +31,7 @@ class PythonClientTest {
         fresh = new FreshServer(kind);
     }
 
-    @Test
-    void aetcd_works_unchanged() {
+    private Commands.Result run(String script) {
         Path source = ToolCache.clients().resolve("python");
         Path lock = source.resolve("requirements.txt");
         Path packages = ToolCache.get(
@@ -52,13 +51,23 @@ class PythonClientTest {
                                 target.toString(),
                                 "--requirement",
                                 lock.toString())));
-        Commands.Result result = Commands.attempt(
+        return Commands.attempt(
                 source,
                 Duration.ofMinutes(2),
-                List.of("python3", "main.py", fresh.server().endpoint()),
+                List.of("python3", script, fresh.server().endpoint()),
                 Map.of("PYTHONPATH", packages.toString(), "PYTHONDONTWRITEBYTECODE", "1"));
+    }
+
+    @Test
+    void etcd3gw_gets_watch_responses_of_any_size() {
         ClientSteps.assertAllOk(
-                result,
+                run("gateway.py"), "large-value", "prefix-delete", "large-revision", "history", "fragments");
+    }
+
+    @Test
+    void aetcd_works_unchanged() {
+        ClientSteps.assertAllOk(
+                run("main.py"),
                 "put-get",
                 "get-options",
                 "delete",
