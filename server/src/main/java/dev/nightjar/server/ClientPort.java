@@ -112,7 +112,7 @@ final class ClientPort {
         HttpHandler pages = outside.http().apply(json);
         List<ServerUrl> httpUrls = config.http().listenUrls();
         builder.http(httpUrls.isEmpty() ? pages : HttpPort.ELSEWHERE);
-        builder.service(new HealthService(node::isLearner).bindService());
+        builder.service(new HealthService(node::isLearner).definition());
         if (config.client().grpc().reflection()) {
             ReflectionService.METHODS.forEach(method -> builder.rare(method, ClientPort::reflection));
         }

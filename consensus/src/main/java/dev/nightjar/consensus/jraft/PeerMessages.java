@@ -19,6 +19,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowResponse;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.DiscardUnknownFieldsParser;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnsafeByteOperations;
@@ -36,6 +37,9 @@ import java.util.zip.CRC32C;
  */
 final class PeerMessages {
     private static final int HEADER_BYTES = 5;
+
+    /** A message up to this size is cheap to parse whatever it contains. */
+    private static final int UNCHECKED_BYTES = 512;
 
     private PeerMessages() {}
 
@@ -108,7 +112,7 @@ final class PeerMessages {
         return ByteBuffer.wrap(bytes).putInt(0, checksum(ByteBuffer.wrap(bytes)));
     }
 
-    /** Reads a message; throws if a single bit is wrong. */
+    /** Reads a message without its unknown fields; throws if a single bit is wrong or a limit is exceeded. */
     static Message decode(ByteBuffer bytes) throws InvalidProtocolBufferException {
         ByteBuffer message = bytes.slice();
         if (message.remaining() < HEADER_BYTES || message.getInt(0) != checksum(message)) {
@@ -119,13 +123,18 @@ final class PeerMessages {
         if (number < 0 || number >= Kind.BY_NUMBER.length) {
             throw new InvalidProtocolBufferException("message of unknown kind " + number);
         }
-        return Kind.BY_NUMBER[number].example.getParserForType().parseFrom(toInput(message));
+        Message example = Kind.BY_NUMBER[number].example;
+        message.position(HEADER_BYTES);
+        if (message.remaining() > UNCHECKED_BYTES) {
+            PeerMessageLimits.check(example.getDescriptorForType(), toInput(message));
+        }
+        return DiscardUnknownFieldsParser.wrap(example.getParserForType()).parseFrom(toInput(message));
     }
 
     /** What a message holds of entries or files stays in its buffer, which nobody changes any more. */
     private static CodedInputStream toInput(ByteBuffer message) {
         CodedInputStream input =
-                UnsafeByteOperations.unsafeWrap(message.position(HEADER_BYTES)).newCodedInput();
+                UnsafeByteOperations.unsafeWrap(message).newCodedInput();
         input.enableAliasing(true);
         return input;
     }

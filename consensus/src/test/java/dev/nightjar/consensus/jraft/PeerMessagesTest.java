@@ -10,15 +10,24 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.alipay.sofa.jraft.entity.EnumOutter.EntryType;
 import com.alipay.sofa.jraft.entity.LogEntry;
 import com.alipay.sofa.jraft.entity.PeerId;
+import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
+import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
+import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ErrorResponse;
+import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.PingRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
+import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Transport.Lane;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.Collections;
 import java.util.List;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 
 class PeerMessagesTest {
@@ -61,6 +70,67 @@ class PeerMessagesTest {
             assertThatThrownBy(() -> PeerMessages.decode(ByteBuffer.wrap(bad)))
                     .isInstanceOf(InvalidProtocolBufferException.class);
         }
+    }
+
+    @Test
+    void unknown_fields_are_discarded() throws Exception {
+        byte[] groups = "{{{|||".repeat(1000).getBytes(StandardCharsets.US_ASCII);
+
+        assertThat(PeerMessages.decode(withSuffix(APPEND, groups))).isEqualTo(APPEND);
+    }
+
+    @Test
+    void a_full_batch_of_entries_is_accepted_and_an_unbounded_one_is_not() throws Exception {
+        EntryMeta entry = EntryMeta.newBuilder()
+                .setTerm(1)
+                .setType(EntryType.ENTRY_TYPE_DATA)
+                .setDataLen(1)
+                .setChecksum(1)
+                .build();
+        AppendEntriesRequest full = APPEND.toBuilder()
+                .addAllEntries(Collections.nCopies(new RaftOptions().getMaxEntriesSize(), entry))
+                .build();
+        AppendEntriesRequest excessive = APPEND.toBuilder()
+                .addAllEntries(Collections.nCopies(PeerMessageLimits.MAX_FIELDS, entry))
+                .build();
+
+        assertThat(PeerMessages.decode(PeerMessages.encode(full))).isEqualTo(full);
+        assertThatThrownBy(() -> PeerMessages.decode(PeerMessages.encode(excessive)))
+                .isInstanceOf(InvalidProtocolBufferException.class)
+                .hasMessageContaining("fields");
+    }
+
+    @Test
+    void a_singular_message_is_not_merged_again_and_again() {
+        InstallSnapshotRequest request = InstallSnapshotRequest.newBuilder()
+                .setGroupId("g")
+                .setServerId("m1:1")
+                .setPeerId("m2:1")
+                .setTerm(1)
+                .setUri("u")
+                .setMeta(SnapshotMeta.newBuilder()
+                        .setLastIncludedIndex(1)
+                        .setLastIncludedTerm(1)
+                        .addPeers("m1:1"))
+                .build();
+        byte[] copies = ByteString.copyFrom(Collections.nCopies(1000, request.toByteString()))
+                .toByteArray();
+
+        assertThatThrownBy(() -> PeerMessages.decode(withSuffix(request, copies)))
+                .isInstanceOf(InvalidProtocolBufferException.class)
+                .hasMessageContaining("repeats");
+    }
+
+    /** Encodes a message with further bytes at its end, under a valid checksum. */
+    private static ByteBuffer withSuffix(Message message, byte[] suffix) {
+        ByteBuffer encoded = PeerMessages.encode(message);
+        ByteBuffer longer = ByteBuffer.allocate(encoded.remaining() + suffix.length)
+                .put(encoded)
+                .put(suffix)
+                .flip();
+        CRC32C crc = new CRC32C();
+        crc.update(longer.slice(4, longer.remaining() - 4));
+        return longer.putInt(0, (int) crc.getValue());
     }
 
     @Test

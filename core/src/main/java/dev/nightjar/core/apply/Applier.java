@@ -17,6 +17,7 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.etcdserverpb.PutResponse;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.CommandCodec.Command;
 import dev.nightjar.core.auth.RequestPermissions;
 import dev.nightjar.core.cluster.AlarmRegistry;
@@ -191,23 +192,23 @@ public final class Applier {
         RequestPermissions may = registries.permissions(command.caller());
         return switch (command.type()) {
             case PUT -> put(PutCommand.parse(body), may, share);
-            case DELETE_RANGE -> delete(DeleteRangeRequest.parseFrom(body), may, share);
-            case TXN -> txn(TxnCodec.parse(body), may, share);
-            case COMPACTION -> compact(CompactionRequest.parseFrom(body));
+            case DELETE_RANGE -> delete(ProtoParser.parse(DeleteRangeRequest.parser(), body), may, share);
+            case TXN -> txn(ProtoParser.parse(TxnRequest.parser(), body), may, share);
+            case COMPACTION -> compact(ProtoParser.parse(CompactionRequest.parser(), body));
             case MEMBER_SET -> setMember(body);
             case MEMBER_CHANGE -> changeMembers(MemberChange.decode(body));
-            case ALARM -> new Result.Alarms(store.currentRevision(), alarms.apply(AlarmRequest.parseFrom(body)));
+            case ALARM -> new Result.Alarms(store.currentRevision(), alarms.apply(ProtoParser.parse(AlarmRequest.parser(), body)));
             case LEASE_GRANT ->
                 alarms.isRaised(AlarmType.NOSPACE)
                         ? new Result.Failed(ApiError.NO_SPACE)
                         : leases.grant(LeaseCommand.decode(body));
             case LEASE_REVOKE ->
-                leases.revoke(LeaseRevokeRequest.parseFrom(body).getID(), may);
+                leases.revoke(ProtoParser.parse(LeaseRevokeRequest.parser(), body).getID(), may);
             case LEASE_EXPIRE -> leases.expire(LeaseCommand.decode(body));
             case LEASE_RENEW -> leases.renew(LeaseRenewals.decode(body));
             case LEASE_CLOCK -> leases.clock(LeaseCommand.decode(body));
             case AUTH -> auth.execute(command.caller(), body, index);
-            case DOWNGRADE -> downgrade(DowngradeRequest.parseFrom(body));
+            case DOWNGRADE -> downgrade(ProtoParser.parse(DowngradeRequest.parser(), body));
             case CLUSTER_VERSION -> {
                 registries.version().decide(new String(body, StandardCharsets.US_ASCII));
                 yield new Result.VersionSet(store.currentRevision());
@@ -333,7 +334,7 @@ public final class Applier {
     }
 
     private Result setMember(byte[] body) throws InvalidProtocolBufferException {
-        members.set(Member.parseFrom(body));
+        members.set(ProtoParser.parse(Member.parser(), body));
         return new Result.MemberStored(store.currentRevision());
     }
 

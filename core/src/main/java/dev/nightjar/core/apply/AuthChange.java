@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.apply;
 
+import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import dev.nightjar.api.etcdserverpb.AuthDisableRequest;
 import dev.nightjar.api.etcdserverpb.AuthEnableRequest;
@@ -40,9 +41,9 @@ public enum AuthChange {
 
     private final int number;
     private final String label;
-    private final @Nullable Parser<?> requests;
+    private final @Nullable Parser<? extends Message> requests;
 
-    AuthChange(int number, String label, @Nullable Parser<?> requests) {
+    AuthChange(int number, String label, @Nullable Parser<? extends Message> requests) {
         this.number = number;
         this.label = label;
         this.requests = requests;
@@ -54,7 +55,7 @@ public enum AuthChange {
     }
 
     /** Reads the client's request; what it does not take must not get into the log. */
-    public Parser<?> requests() {
+    public Parser<? extends Message> requests() {
         if (requests == null) {
             throw new IllegalStateException("no client asks for this as it is: " + this);
         }

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.core.apply;
 
-import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.AuthRoleAddRequest;
 import dev.nightjar.api.etcdserverpb.AuthRoleDeleteRequest;
@@ -16,8 +15,10 @@ import dev.nightjar.api.etcdserverpb.AuthUserDeleteRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserRevokeRoleRequest;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.auth.AuthRegistry;
 import dev.nightjar.core.auth.Caller;
+import java.nio.ByteBuffer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -40,7 +41,7 @@ final class AuthExecutor {
         }
         ApiError error = auth.view().checkRoot(caller);
         if (error == null) {
-            error = execute(change, ByteString.copyFrom(body, 1, body.length - 1));
+            error = execute(change, ByteBuffer.wrap(body, 1, body.length - 1));
         }
         return error == null ? new Result.AuthChanged(revision.getAsLong()) : new Result.Failed(error);
     }
@@ -53,7 +54,7 @@ final class AuthExecutor {
                 : new Result.Failed(error);
     }
 
-    private @Nullable ApiError execute(AuthChange change, ByteString request) throws InvalidProtocolBufferException {
+    private @Nullable ApiError execute(AuthChange change, ByteBuffer request) throws InvalidProtocolBufferException {
         return switch (change) {
             case ENABLE -> auth.enable();
             case DISABLE -> {
@@ -61,23 +62,23 @@ final class AuthExecutor {
                 yield null;
             }
             case LOGIN -> throw new IllegalStateException("a login changes nothing");
-            case USER_ADD -> auth.addUser(AuthUserAddRequest.parseFrom(request));
+            case USER_ADD -> auth.addUser(ProtoParser.parse(AuthUserAddRequest.parser(), request));
             case USER_DELETE ->
-                auth.deleteUser(AuthUserDeleteRequest.parseFrom(request).getName());
-            case USER_CHANGE_PASSWORD -> auth.changePassword(AuthUserChangePasswordRequest.parseFrom(request));
+                auth.deleteUser(ProtoParser.parse(AuthUserDeleteRequest.parser(), request).getName());
+            case USER_CHANGE_PASSWORD -> auth.changePassword(ProtoParser.parse(AuthUserChangePasswordRequest.parser(), request));
             case USER_GRANT_ROLE -> {
-                AuthUserGrantRoleRequest grant = AuthUserGrantRoleRequest.parseFrom(request);
+                AuthUserGrantRoleRequest grant = ProtoParser.parse(AuthUserGrantRoleRequest.parser(), request);
                 yield auth.grantRole(grant.getUser(), grant.getRole());
             }
             case USER_REVOKE_ROLE -> {
-                AuthUserRevokeRoleRequest revoke = AuthUserRevokeRoleRequest.parseFrom(request);
+                AuthUserRevokeRoleRequest revoke = ProtoParser.parse(AuthUserRevokeRoleRequest.parser(), request);
                 yield auth.revokeRole(revoke.getName(), revoke.getRole());
             }
-            case ROLE_ADD -> auth.addRole(AuthRoleAddRequest.parseFrom(request).getName());
+            case ROLE_ADD -> auth.addRole(ProtoParser.parse(AuthRoleAddRequest.parser(), request).getName());
             case ROLE_DELETE ->
-                auth.deleteRole(AuthRoleDeleteRequest.parseFrom(request).getRole());
-            case ROLE_GRANT_PERMISSION -> auth.grantPermission(AuthRoleGrantPermissionRequest.parseFrom(request));
-            case ROLE_REVOKE_PERMISSION -> auth.revokePermission(AuthRoleRevokePermissionRequest.parseFrom(request));
+                auth.deleteRole(ProtoParser.parse(AuthRoleDeleteRequest.parser(), request).getRole());
+            case ROLE_GRANT_PERMISSION -> auth.grantPermission(ProtoParser.parse(AuthRoleGrantPermissionRequest.parser(), request));
+            case ROLE_REVOKE_PERMISSION -> auth.revokePermission(ProtoParser.parse(AuthRoleRevokePermissionRequest.parser(), request));
         };
     }
 }

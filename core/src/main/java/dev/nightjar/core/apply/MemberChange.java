@@ -7,6 +7,7 @@ package dev.nightjar.core.apply;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.cluster.MemberRegistry;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
@@ -64,7 +65,7 @@ public record MemberChange(Kind kind, Member member, long mostLearners) {
         ByteBuffer in = ByteBuffer.wrap(body);
         Kind kind = Kind.of(in.get());
         long mostLearners = in.getLong();
-        return new MemberChange(kind, Member.parseFrom(in), mostLearners);
+        return new MemberChange(kind, ProtoParser.parse(Member.parser(), in), mostLearners);
     }
 
     /** Carries it out, or says what speaks against it. */

@@ -16,9 +16,16 @@ import org.jspecify.annotations.Nullable;
  *
  * @param key may be empty only before {@link #check}
  * @param value view of the request's bytes
+ * @param hasUnknownFields whether the request's bytes contain fields that were skipped
  */
 public record PutCommand(
-        byte[] key, ByteBuffer value, long lease, boolean previous, boolean ignoreValue, boolean ignoreLease) {
+        byte[] key,
+        ByteBuffer value,
+        long lease,
+        boolean previous,
+        boolean ignoreValue,
+        boolean ignoreLease,
+        boolean hasUnknownFields) {
     private static final byte[] NO_BYTES = {};
 
     /** Decodes the bytes of a PutRequest; {@code value} goes on referring to them. */
@@ -30,6 +37,7 @@ public record PutCommand(
         boolean previous = false;
         boolean ignoreValue = false;
         boolean ignoreLease = false;
+        boolean hasUnknownFields = false;
         for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
             switch (tag) {
                 case 0x0a -> key = in.readByteArray();
@@ -38,10 +46,13 @@ public record PutCommand(
                 case 0x20 -> previous = in.readBool();
                 case 0x28 -> ignoreValue = in.readBool();
                 case 0x30 -> ignoreLease = in.readBool();
-                default -> skip(in, tag);
+                default -> {
+                    skip(in, tag);
+                    hasUnknownFields = true;
+                }
             }
         }
-        return new PutCommand(key, value, lease, previous, ignoreValue, ignoreLease);
+        return new PutCommand(key, value, lease, previous, ignoreValue, ignoreLease, hasUnknownFields);
     }
 
     private static void skip(CodedInputStream in, int tag) throws IOException {

@@ -10,6 +10,7 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
+import dev.nightjar.core.ProtoParser;
 import java.nio.charset.StandardCharsets;
 import java.util.Collection;
 import java.util.List;
@@ -33,7 +34,10 @@ public final class RequestText {
     private final Parser<? extends Message> parser;
     private final byte[] request;
 
-    /** @param parser reads the request; what it cannot read is shown as nothing */
+    /**
+     * @param parser reads the request; what it cannot read is shown as nothing
+     * @param request one that has passed {@link ProtoParser#parseRequest}, or comes from the log
+     */
     public RequestText(Parser<? extends Message> parser, byte[] request) {
         this.parser = parser;
         this.request = request;
@@ -43,7 +47,7 @@ public final class RequestText {
     public String toString() {
         try {
             StringBuilder out = new StringBuilder();
-            appendFields(out, parser.parseFrom(request));
+            appendFields(out, ProtoParser.parse(parser, request));
             return out.toString();
         } catch (InvalidProtocolBufferException e) {
             return "";

@@ -12,6 +12,7 @@ import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.DeferredRead.Written;
 import dev.nightjar.core.mvcc.DeleteResult;
 import dev.nightjar.core.mvcc.KvView;
@@ -135,7 +136,7 @@ final class TxnReplies {
 
     private static KeyValue keyValue(KvView kv, boolean keyOnly) {
         try {
-            KeyValue keyValue = KeyValue.parseFrom(kv.encoded());
+            KeyValue keyValue = ProtoParser.parse(KeyValue.parser(), kv.encoded());
             return keyOnly ? keyValue.toBuilder().clearValue().build() : keyValue;
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalStateException("the store holds a key-value that cannot be read", e);

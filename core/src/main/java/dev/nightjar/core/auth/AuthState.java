@@ -9,6 +9,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.authpb.Role;
 import dev.nightjar.api.authpb.User;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.Row;
 import dev.nightjar.core.mvcc.RowTypes;
@@ -35,8 +36,8 @@ final class AuthState {
     }
 
     void reload() {
-        users = table(RowTypes.USER, body -> new AuthUser(User.parseFrom(body)));
-        roles = table(RowTypes.ROLE, Role::parseFrom);
+        users = table(RowTypes.USER, body -> new AuthUser(ProtoParser.parse(User.parser(), body)));
+        roles = table(RowTypes.ROLE, body -> ProtoParser.parse(Role.parser(), body));
         List<Row> settings = store.rows(RowTypes.AUTH_SETTINGS);
         if (settings.isEmpty()) {
             view = AuthView.FRESH;

@@ -5,8 +5,11 @@
 package dev.nightjar.core.backup;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
 import dev.nightjar.api.authpb.Role;
 import dev.nightjar.api.authpb.User;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.auth.AuthContent;
 import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.core.bbolt.MalformedDatabaseException;
@@ -20,10 +23,6 @@ import java.util.List;
 final class AuthBuckets {
 
     private AuthBuckets() {}
-
-    private interface Parser<T> {
-        T parse(byte[] value) throws InvalidProtocolBufferException;
-    }
 
     static AuthContent read(Database database) throws IOException {
         boolean[] enabled = {false};
@@ -40,15 +39,15 @@ final class AuthBuckets {
         return new AuthContent(
                 enabled[0],
                 revision[0],
-                all(database, BucketNames.AUTH_USERS, User::parseFrom),
-                all(database, BucketNames.AUTH_ROLES, Role::parseFrom));
+                all(database, BucketNames.AUTH_USERS, User.parser()),
+                all(database, BucketNames.AUTH_ROLES, Role.parser()));
     }
 
-    private static <T> List<T> all(Database database, String bucket, Parser<T> parser) throws IOException {
+    private static <T extends Message> List<T> all(Database database, String bucket, Parser<T> parser) throws IOException {
         List<T> all = new ArrayList<>();
         database.read(bucket, (name, value) -> {
             try {
-                all.add(parser.parse(EtcdMeta.bytes(bucket, value)));
+                all.add(ProtoParser.parse(parser, EtcdMeta.bytes(bucket, value)));
             } catch (InvalidProtocolBufferException e) {
                 throw new MalformedDatabaseException(
                         "the file is damaged: \"" + new String(name, StandardCharsets.UTF_8) + "\" in bucket \""

@@ -7,6 +7,7 @@ package dev.nightjar.core.backup;
 import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.AuthContent;
 import dev.nightjar.core.bbolt.MalformedDatabaseException;
@@ -64,7 +65,7 @@ public final class RestoredState {
     }
 
     void alarm(byte[] alarm) throws IOException {
-        AlarmMember raised = AlarmMember.parseFrom(alarm);
+        AlarmMember raised = ProtoParser.parse(AlarmMember.parser(), alarm);
         var _ = registries
                 .alarms()
                 .apply(AlarmRequest.newBuilder()

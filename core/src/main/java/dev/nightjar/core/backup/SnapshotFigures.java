@@ -7,6 +7,7 @@ package dev.nightjar.core.backup;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.core.mvcc.RevisionKey;
 import java.io.IOException;
@@ -59,7 +60,7 @@ public record SnapshotFigures(long hash, long revision, long keys, long sizeByte
     /** Notes a change and returns its revision. */
     private static long change(KeySet keys, byte[] key, MemorySegment value) throws IOException {
         RevisionKey change = RevisionKey.parse(key);
-        byte[] changed = KeyValue.parseFrom(value.asByteBuffer()).getKey().toByteArray();
+        byte[] changed = ProtoParser.parse(KeyValue.parser(), value.asByteBuffer()).getKey().toByteArray();
         if (change.tombstone()) {
             keys.remove(changed);
         } else {

@@ -6,6 +6,7 @@ package dev.nightjar.core.backup;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.core.bbolt.MalformedDatabaseException;
 import dev.nightjar.core.mvcc.HistoryWriter;
@@ -125,7 +126,7 @@ public final class StoreRestore {
     private static KeyValue parse(long revision, MemorySegment value) throws MalformedDatabaseException {
         KeyValue change;
         try {
-            change = KeyValue.parseFrom(value.asByteBuffer());
+            change = ProtoParser.parse(KeyValue.parser(), value.asByteBuffer());
         } catch (InvalidProtocolBufferException e) {
             throw new MalformedDatabaseException(
                     "the file is damaged: the change of revision " + revision + " is none", e);

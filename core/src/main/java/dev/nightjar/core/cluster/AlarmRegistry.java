@@ -8,6 +8,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.Row;
 import dev.nightjar.core.mvcc.RowTypes;
@@ -96,7 +97,7 @@ public final class AlarmRegistry {
 
     private static AlarmMember parse(byte[] id) {
         try {
-            return AlarmMember.parseFrom(id);
+            return ProtoParser.parse(AlarmMember.parser(), id);
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalStateException("the store holds an alarm row that cannot be read", e);
         }

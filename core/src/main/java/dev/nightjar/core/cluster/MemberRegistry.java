@@ -7,6 +7,7 @@ package dev.nightjar.core.cluster;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.Row;
 import dev.nightjar.core.mvcc.RowTypes;
@@ -52,7 +53,7 @@ public final class MemberRegistry {
         Map<Long, Member> found = new HashMap<>();
         for (Row row : store.rows(rowType)) {
             try {
-                found.put(ByteBuffer.wrap(row.id()).getLong(), Member.parseFrom(row.body()));
+                found.put(ByteBuffer.wrap(row.id()).getLong(), ProtoParser.parse(Member.parser(), row.body()));
             } catch (InvalidProtocolBufferException e) {
                 throw new IllegalStateException("the store holds a member row that cannot be read", e);
             }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.rpc;
 
+import com.google.protobuf.Message;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import dev.nightjar.api.etcdserverpb.AuthEnableResponse;
@@ -33,7 +34,6 @@ import dev.nightjar.server.node.PendingWrite;
 import dev.nightjar.server.security.Passwords;
 import dev.nightjar.server.security.Tokens;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufUtil;
 import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -77,11 +77,12 @@ public final class AuthService {
 
     // ---- changes
 
-    /** The handler of a method whose request goes into the log as it is, if it is one: nobody could apply another. */
+    /** The handler of a method whose request goes into the log unchanged, except for unknown fields. */
     UnaryCall.Handler change(AuthChange change) {
         return (call, message) -> {
-            if (call.parse(change.requests(), message) != null) {
-                write(call, change, ByteBufUtil.getBytes(message));
+            Message request = call.parse(change.requests(), message);
+            if (request != null) {
+                write(call, change, request.toByteArray());
             }
         };
     }
@@ -282,7 +283,7 @@ public final class AuthService {
     }
 
     /** For requests that say nothing, though they may be malformed. */
-    private void readAll(UnaryCall call, Parser<?> parser, ByteBuf message, Answer answer) {
+    private void readAll(UnaryCall call, Parser<? extends Message> parser, ByteBuf message, Answer answer) {
         if (call.parse(parser, message) != null) {
             read(call, view -> null, answer);
         }

@@ -13,6 +13,7 @@ import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.RequestText;
 import dev.nightjar.wire.RawCall;
 import java.io.IOException;
@@ -100,7 +101,7 @@ record CallLog(String method, long slowNanos, boolean everyCall) {
     /** Of a transaction those requests count that were carried out. */
     private static Figures transaction(byte[] request, boolean succeeded, long answerBytes) {
         try {
-            TxnRequest txn = TxnRequest.parseFrom(request);
+            TxnRequest txn = ProtoParser.parse(TxnRequest.parser(), request);
             List<RequestOp> done = succeeded ? txn.getSuccessList() : txn.getFailureList();
             return new Figures(
                     done.size(),

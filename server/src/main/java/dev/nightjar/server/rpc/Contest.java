@@ -14,6 +14,7 @@ import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.apply.Result;
@@ -290,7 +291,7 @@ final class Contest {
 
     static KeyValue parse(ByteBuffer stored) {
         try {
-            return KeyValue.parseFrom(stored);
+            return ProtoParser.parse(KeyValue.parser(), stored);
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalStateException("a stored value cannot be read", e);
         }

@@ -14,7 +14,6 @@ import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.PendingWrite;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufUtil;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,14 +48,14 @@ final class DowngradeService {
                         reject(call, error);
                     }
                 });
-            case ENABLE, CANCEL -> change(call, message);
+            case ENABLE, CANCEL -> change(call, request);
             case UNRECOGNIZED -> call.finish(UNKNOWN_ACTION);
         }
     }
 
-    private void change(UnaryCall call, ByteBuf message) {
+    private void change(UnaryCall call, DowngradeRequest request) {
         String before = version().current();
-        byte[] command = ByteBufUtil.getBytes(message);
+        byte[] command = request.toByteArray();
         node.submit(PendingWrite.of(CommandType.DOWNGRADE, command, call.raw().loop(), result -> {
             if (result instanceof Result.VersionSet) {
                 reply(call, before);

@@ -8,6 +8,7 @@ import dev.nightjar.api.health.HealthCheckRequest;
 import dev.nightjar.api.health.HealthCheckResponse;
 import dev.nightjar.api.health.HealthGrpc;
 import dev.nightjar.core.ApiError;
+import io.grpc.ServerServiceDefinition;
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
 import java.util.function.BooleanSupplier;
@@ -29,6 +30,11 @@ public final class HealthService extends HealthGrpc.HealthImplBase {
     /** @param learner whether this member has no vote yet: it is not healthy enough for clients */
     public HealthService(BooleanSupplier learner) {
         this.learner = learner;
+    }
+
+    /** The service as it is to be registered. */
+    public ServerServiceDefinition definition() {
+        return BoundedMarshaller.install(bindService());
     }
 
     private boolean refuses(StreamObserver<HealthCheckResponse> observer) {

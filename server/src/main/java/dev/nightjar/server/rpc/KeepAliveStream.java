@@ -7,6 +7,7 @@ package dev.nightjar.server.rpc;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.Node;
@@ -92,7 +93,7 @@ final class KeepAliveStream implements RawCall.Listener {
     public void onMessage(ByteBuf message) {
         long id;
         try {
-            id = LeaseKeepAliveRequest.parseFrom(message.nioBuffer()).getID();
+            id = ProtoParser.parseRequest(LeaseKeepAliveRequest.parser(), message.nioBuffer()).getID();
         } catch (InvalidProtocolBufferException e) {
             end(Messages.malformed(e));
             return;

@@ -7,15 +7,17 @@ package dev.nightjar.server.rpc;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
+import dev.nightjar.core.TooManyElementsException;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.PutCommand;
 import dev.nightjar.core.apply.RangeQueries;
 import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.apply.Result;
-import dev.nightjar.core.apply.TxnCodec;
 import dev.nightjar.core.apply.TxnReader;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.RequestPermissions;
@@ -60,7 +62,7 @@ public final class KvService {
             DeleteLimit.ofHeap(Runtime.getRuntime().maxMemory());
     private final RequestObserver observer;
     private final SizeLimit maxSize;
-    private final int maxTxnOps;
+    private final TxnLimits txnLimits;
 
     public KvService(Node node, HeaderWriter headers, Authority authority, RequestObserver observer, Limits limits) {
         this.node = node;
@@ -72,54 +74,62 @@ public final class KvService {
         this.ranges = new RangeCalls(node, replies, longReplies, observer, gate);
         this.estimate = new ReadEstimate(node.store());
         this.maxSize = limits.size;
-        this.maxTxnOps = limits.txnOps;
+        this.txnLimits = new TxnLimits(limits.txnOps);
     }
 
     /** {@code KV.Put}. */
     void put(UnaryCall call, ByteBuf message) {
-        byte[] body = call.take(message);
+        byte[] received = ByteBufUtil.getBytes(message);
         PutCommand put;
+        byte[] body;
         try {
-            put = PutCommand.parse(body);
+            put = PutCommand.parse(received);
+            body = call.take(
+                    put.hasUnknownFields()
+                            ? ProtoParser.parse(PutRequest.parser(), received).toByteArray()
+                            : received);
         } catch (IOException e) {
             call.finish(Messages.malformed(e));
             return;
         }
         long cost = RequestChecks.putCost(put.key().length, put.value().remaining());
-        ApiError error = node.refusesForSpace(cost) ? ApiError.NO_SPACE : put.check();
+        ApiError error = node.refusesForSpace(cost) ? ApiError.NO_SPACE : orTooLarge(put.check(), message);
         Expected expected = error == null && put.previous() ? sizes().expected(put.key()) : Expected.LITTLE;
         write(call, CommandType.PUT, body, error, expected);
     }
 
     /** {@code KV.DeleteRange}. */
     void deleteRange(UnaryCall call, ByteBuf message) {
-        byte[] body = call.take(message);
-        try {
-            DeleteRangeRequest request = DeleteRangeRequest.parseFrom(body);
-            ApiError error = RequestChecks.check(request);
-            if (error == null && deleteLimit.isExceededBy(request, node.store())) {
-                error = ApiError.REQUEST_TOO_LARGE;
-            }
-            Expected expected = error == null ? sizes().expected(request) : Expected.LITTLE;
-            write(call, CommandType.DELETE_RANGE, body, error, expected);
-        } catch (InvalidProtocolBufferException e) {
-            call.finish(Messages.malformed(e));
+        DeleteRangeRequest request = call.parse(DeleteRangeRequest.parser(), message);
+        if (request == null) {
+            return;
         }
+        byte[] body = call.take(request.toByteArray());
+        ApiError error = orTooLarge(RequestChecks.check(request), message);
+        if (error == null && deleteLimit.isExceededBy(request, node.store())) {
+            error = ApiError.REQUEST_TOO_LARGE;
+        }
+        Expected expected = error == null ? sizes().expected(request) : Expected.LITTLE;
+        write(call, CommandType.DELETE_RANGE, body, error, expected);
     }
 
     /** {@code KV.Compact}. */
     void compact(UnaryCall call, ByteBuf message) {
-        byte[] body = ByteBufUtil.getBytes(message);
-        try {
-            CompactionRequest request = CompactionRequest.parseFrom(body);
-            if (request.getPhysical()) {
-                compactPhysically(call, body, request.getRevision());
-            } else {
-                write(call, CommandType.COMPACTION, body, null, Expected.LITTLE);
-            }
-        } catch (InvalidProtocolBufferException e) {
-            call.finish(Messages.malformed(e));
+        CompactionRequest request = call.parse(CompactionRequest.parser(), message);
+        if (request == null) {
+            return;
         }
+        ApiError error = orTooLarge(null, message);
+        if (error == null && request.getPhysical()) {
+            compactPhysically(call, request.toByteArray(), request.getRevision());
+        } else {
+            write(call, CommandType.COMPACTION, request.toByteArray(), error, Expected.LITTLE);
+        }
+    }
+
+    /** As in etcd, unknown fields count towards the size of a write. They do not enter the log. */
+    private @Nullable ApiError orTooLarge(@Nullable ApiError error, ByteBuf message) {
+        return error == null && maxSize.isExceededBy(message.readableBytes()) ? ApiError.REQUEST_TOO_LARGE : error;
     }
 
     /** Answers when history is gone; also when it was to be compacted already, as a way to wait for one that runs. */
@@ -155,19 +165,22 @@ public final class KvService {
 
     /** {@code KV.Txn}. */
     void txn(UnaryCall call, ByteBuf message) {
-        byte[] body = call.take(message);
         TxnRequest request;
         try {
-            request = TxnCodec.parse(body);
-        } catch (IOException e) {
+            request = ProtoParser.parseRequest(TxnRequest.parser(), message.nioBuffer(), txnLimits.maxTotalOps());
+        } catch (TooManyElementsException e) {
+            call.fail(ApiError.TOO_MANY_OPS);
+            return;
+        } catch (InvalidProtocolBufferException e) {
             call.finish(Messages.malformed(e));
             return;
         }
+        byte[] body = call.take(request.toByteArray());
         ApiError error = node.refusesForSpace(RequestChecks.cost(request))
                 ? ApiError.NO_SPACE
-                : RequestChecks.check(request, maxTxnOps);
+                : RequestChecks.check(request, txnLimits.maxOps());
         if (error != null || !RequestChecks.isReadOnly(request)) {
-            writeTxn(call, request, body, error);
+            writeTxn(call, request, body, orTooLarge(error, message));
         } else if (RequestChecks.isSerializable(request)) {
             read(call, may -> may.check(request), () -> readTxn(call, request));
         } else {
@@ -214,7 +227,7 @@ public final class KvService {
         if (request == null) {
             return;
         }
-        var _ = call.take(message);
+        var _ = call.take(request.toByteArray());
         ApiError error = RequestChecks.check(request);
         if (error != null) {
             call.fail(error);
@@ -269,8 +282,6 @@ public final class KvService {
     private void write(UnaryCall call, Write write, @Nullable ApiError refused, Consumer<Result> then) {
         if (refused != null) {
             then.accept(new Result.Failed(refused));
-        } else if (maxSize.isExceededBy(write.body)) {
-            then.accept(new Result.Failed(ApiError.REQUEST_TOO_LARGE));
         } else {
             whenRoom(call, write.expected, () -> submit(call, write, then));
         }

@@ -29,7 +29,6 @@ import dev.nightjar.server.node.PendingWrite;
 import dev.nightjar.server.node.RenewalLog;
 import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.EventLoop;
 import io.netty.handler.codec.http2.Http2Headers;
@@ -130,13 +129,14 @@ public final class LeaseService {
 
     /** {@code Lease.LeaseRevoke}. */
     void revoke(UnaryCall call, ByteBuf message) {
-        if (call.parse(LeaseRevokeRequest.parser(), message) == null) {
+        LeaseRevokeRequest request = call.parse(LeaseRevokeRequest.parser(), message);
+        if (request == null) {
             return;
         }
         write(
                 call,
                 CommandType.LEASE_REVOKE,
-                ByteBufUtil.getBytes(message),
+                request.toByteArray(),
                 call::fail,
                 leased -> call.reply(Messages.frame(
                         call.raw(),

@@ -25,7 +25,6 @@ import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.PendingWrite;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufUtil;
 import java.util.concurrent.RejectedExecutionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -179,7 +178,7 @@ public final class MaintenanceService {
             return;
         }
         node.submit(PendingWrite.of(
-                CommandType.ALARM, ByteBufUtil.getBytes(request), call.raw().loop(), result -> {
+                CommandType.ALARM, alarm.toByteArray(), call.raw().loop(), result -> {
                     if (result instanceof Result.Alarms alarms) {
                         AlarmResponse response = AlarmResponse.newBuilder()
                                 .setHeader(headers.message(alarms.revision()))

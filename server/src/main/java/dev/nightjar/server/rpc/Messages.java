@@ -6,6 +6,8 @@ package dev.nightjar.server.rpc;
 
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.MessageLite;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.TooManyElementsException;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -50,8 +52,11 @@ final class Messages {
         }
     }
 
-    /** The status for a request that is not what it should be. */
+    /** The status for a request that the parser has rejected. */
     static Status malformed(IOException e) {
+        if (e instanceof TooManyElementsException) {
+            return Errors.status(ApiError.REQUEST_TOO_LARGE);
+        }
         return Status.INTERNAL.withDescription("grpc: error unmarshalling request: " + e.getMessage());
     }
 }

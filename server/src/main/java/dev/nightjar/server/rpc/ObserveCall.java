@@ -9,6 +9,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.api.v3electionpb.LeaderRequest;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.server.node.Node;
@@ -56,7 +57,7 @@ final class ObserveCall implements RawCall.Listener {
         }
         ByteString asked;
         try {
-            asked = LeaderRequest.parseFrom(message.nioBuffer()).getName();
+            asked = ProtoParser.parseRequest(LeaderRequest.parser(), message.nioBuffer()).getName();
         } catch (InvalidProtocolBufferException e) {
             end(Messages.malformed(e));
             return;

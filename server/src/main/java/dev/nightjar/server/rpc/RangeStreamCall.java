@@ -7,6 +7,7 @@ package dev.nightjar.server.rpc;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.RangeQueries;
 import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.mvcc.FutureRevisionException;
@@ -93,7 +94,7 @@ final class RangeStreamCall implements RawCall.Listener {
         requested = true;
         RangeRequest request;
         try {
-            request = RangeRequest.parseFrom(message.nioBuffer());
+            request = ProtoParser.parseRequest(RangeRequest.parser(), message.nioBuffer());
         } catch (InvalidProtocolBufferException e) {
             finish(Messages.malformed(e));
             return;

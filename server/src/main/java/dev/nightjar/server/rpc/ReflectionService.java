@@ -41,7 +41,7 @@ public final class ReflectionService {
                 new DescribedServer(Stream.concat(services.stream(), Stream.of(reflection.getServiceDescriptor()))
                         .map(ReflectionService::definition)
                         .toList());
-        return ServerInterceptors.intercept(reflection, new ServerInterceptor() {
+        return ServerInterceptors.intercept(BoundedMarshaller.install(reflection), new ServerInterceptor() {
             @Override
             public <Q, R> ServerCall.Listener<Q> interceptCall(
                     ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {

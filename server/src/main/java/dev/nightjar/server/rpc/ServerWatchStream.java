@@ -9,6 +9,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.watch.EventBatch;
 import dev.nightjar.core.watch.StalledClientException;
 import dev.nightjar.core.watch.WatchCreate;
@@ -100,7 +101,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     public void onMessage(ByteBuf message) {
         WatchRequest request;
         try {
-            request = WatchRequest.parseFrom(message.nioBuffer());
+            request = ProtoParser.parseRequest(WatchRequest.parser(), message.nioBuffer());
         } catch (InvalidProtocolBufferException e) {
             outside.observer.watchRequestFailed();
             end(Messages.malformed(e));

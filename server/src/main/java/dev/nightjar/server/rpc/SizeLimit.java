@@ -11,6 +11,10 @@ package dev.nightjar.server.rpc;
  */
 public record SizeLimit(long memberId, int bytes) {
     boolean isExceededBy(byte[] request) {
-        return request.length + RequestSize.envelopeBytes(memberId, request.length) > bytes;
+        return isExceededBy(request.length);
+    }
+
+    boolean isExceededBy(int requestBytes) {
+        return requestBytes + RequestSize.envelopeBytes(memberId, requestBytes) > bytes;
     }
 }

@@ -10,6 +10,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.api.etcdserverpb.SnapshotRequest;
 import dev.nightjar.api.etcdserverpb.SnapshotResponse;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.backup.SnapshotFile;
 import dev.nightjar.core.backup.StoreBackup;
 import dev.nightjar.core.bbolt.DatabaseImage;
@@ -124,7 +125,7 @@ final class SnapshotCall implements RawCall.Listener {
         }
         requested = true;
         try {
-            var _ = SnapshotRequest.parseFrom(message.nioBuffer());
+            var _ = ProtoParser.parseRequest(SnapshotRequest.parser(), message.nioBuffer());
         } catch (InvalidProtocolBufferException e) {
             finish(Messages.malformed(e));
             return;

@@ -4,17 +4,17 @@
  */
 package dev.nightjar.server.rpc;
 
-import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufUtil;
 import java.nio.ByteBuffer;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
@@ -73,9 +73,8 @@ final class UnaryCall implements RawCall.Listener {
         return call;
     }
 
-    /** The bytes of a request that may be shown in the log, for which they are kept. */
-    byte[] take(ByteBuf message) {
-        byte[] bytes = ByteBufUtil.getBytes(message);
+    /** Keeps a request that has been parsed and encoded again, so that it can be logged; returns the argument. */
+    byte[] take(byte[] bytes) {
         request = bytes;
         return bytes;
     }
@@ -125,9 +124,9 @@ final class UnaryCall implements RawCall.Listener {
     }
 
     /** The request; null if it is none, which the client has been told then. */
-    <M> @Nullable M parse(Parser<M> parser, ByteBuf message) {
+    <M extends Message> @Nullable M parse(Parser<M> parser, ByteBuf message) {
         try {
-            return parser.parseFrom(CodedInputStream.newInstance(message.nioBuffer()));
+            return ProtoParser.parseRequest(parser, message.nioBuffer());
         } catch (InvalidProtocolBufferException e) {
             finish(Messages.malformed(e));
             return null;

@@ -4,12 +4,14 @@
  */
 package dev.nightjar.verify.layering;
 
+import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackages;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
@@ -97,7 +99,7 @@ class LayeringTest {
     @CsvSource({
         "core, core.storage, ''",
         "core, core.bbolt, ''",
-        "core, core.backup, core.bbolt core.storage core.mvcc core.lease core.auth core.cluster core.apply",
+        "core, core.backup, core core.bbolt core.storage core.mvcc core.lease core.auth core.cluster core.apply",
         "core, core.mvcc, core.storage",
         "core, core.watch, core.mvcc",
         "core, core.cluster, core core.mvcc",
@@ -154,6 +156,23 @@ class LayeringTest {
                 .dependOnClassesThat()
                 .resideInAnyPackage("picocli..")
                 .check(ALL);
+    }
+
+    /** Protobuf's own parsers keep unknown fields and allocate without bound. */
+    @Test
+    void protobuf_is_parsed_only_by_the_bounded_parsers() {
+        noClasses()
+                .that()
+                .resideInAnyPackage("dev.nightjar.core..", "dev.nightjar.server..", "dev.nightjar.consensus..")
+                .and()
+                .haveNameNotMatching(".*\\.(ProtoParser|PeerMessages)")
+                .should()
+                .accessTargetWhere(describe("parses protobuf", LayeringTest::parsesProtobuf))
+                .check(ALL);
+    }
+
+    private static boolean parsesProtobuf(JavaAccess<?> access) {
+        return access.getName().matches("(parse|merge)(Partial)?(Delimited)?From");
     }
 
     @Test
