@@ -29,6 +29,8 @@ public enum ApiError {
     DOWNGRADE_TARGET(3, "etcdserver: invalid downgrade target version"),
     USER_EMPTY(3, "etcdserver: user name is empty"),
     ROLE_EMPTY(3, "etcdserver: role name is empty"),
+    USER_NAME_TOO_LONG(3, "etcdserver: user name is longer than 32768 bytes"),
+    ROLE_NAME_TOO_LONG(3, "etcdserver: role name is longer than 32768 bytes"),
     AUTH_FAILED(3, "etcdserver: authentication failed, invalid user ID or password"),
     PERMISSION_NOT_GIVEN(3, "etcdserver: permission not given"),
     INVALID_AUTH_MANAGEMENT(3, "etcdserver: invalid auth management"),

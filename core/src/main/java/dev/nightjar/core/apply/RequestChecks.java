@@ -5,6 +5,9 @@
 package dev.nightjar.core.apply;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
+import dev.nightjar.api.etcdserverpb.AuthRoleAddRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
 import dev.nightjar.api.etcdserverpb.Compare;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.api.etcdserverpb.PutRequest;
@@ -17,7 +20,21 @@ import org.jspecify.annotations.Nullable;
 
 /** What can be said of a request without looking at the state. Pure functions; null means well formed. */
 public final class RequestChecks {
+    /** User and role names are keys in a backup, and bbolt does not write longer keys. */
+    static final int MAX_NAME_BYTES = 32_768;
+
     private RequestChecks() {}
+
+    /** Checks the name of a new user or role. Other requests pass, so that a longer name can still be deleted. */
+    public static @Nullable ApiError checkNewName(Message request) {
+        return switch (request) {
+            case AuthUserAddRequest user
+            when user.getNameBytes().size() > MAX_NAME_BYTES -> ApiError.USER_NAME_TOO_LONG;
+            case AuthRoleAddRequest role
+            when role.getNameBytes().size() > MAX_NAME_BYTES -> ApiError.ROLE_NAME_TOO_LONG;
+            default -> null;
+        };
+    }
 
     /** Checks a RangeRequest. */
     public static @Nullable ApiError check(RangeRequest request) {

@@ -17,9 +17,6 @@ import java.lang.foreign.ValueLayout;
  */
 record Page(long id, MemorySegment bytes, int flags, int count) {
 
-    /** As bbolt has it. */
-    private static final int MOST_KEY_BYTES = 32768;
-
     /** The page at the start of some bytes, which are long enough for its head. */
     static Page of(long id, MemorySegment bytes) throws MalformedDatabaseException {
         int flags = Short.toUnsignedInt(bytes.get(PageFormat.SHORT, PageFormat.FLAGS));
@@ -45,12 +42,10 @@ record Page(long id, MemorySegment bytes, int flags, int count) {
         return Integer.toUnsignedLong(bytes.get(PageFormat.INT, element(index) + field));
     }
 
+    /** Like bbolt, reads keys beyond its limit for writing: backups by earlier versions may have such names. */
     byte[] key(int index) throws MalformedDatabaseException {
         int field = isLeaf() ? 4 : 0;
         long length = number(index, field + 4);
-        if (length > MOST_KEY_BYTES) {
-            throw MalformedDatabaseException.at(id, "it has a key of " + length + " bytes");
-        }
         return part(element(index) + number(index, field), length).toArray(ValueLayout.JAVA_BYTE);
     }
 

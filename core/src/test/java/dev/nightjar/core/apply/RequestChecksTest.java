@@ -16,6 +16,8 @@ import static dev.nightjar.core.apply.Requests.rangeOp;
 import static dev.nightjar.core.apply.Requests.txn;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.api.etcdserverpb.AuthRoleAddRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
 import dev.nightjar.api.etcdserverpb.Compare.CompareResult;
 import dev.nightjar.api.etcdserverpb.Compare.CompareTarget;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
@@ -135,5 +137,19 @@ final class RequestChecksTest {
         assertThat(command.lease()).isEqualTo(-5);
         assertThat(command.previous()).isTrue();
         assertThat(command.check()).isNull();
+    }
+
+    @Test
+    void a_name_may_be_as_long_as_a_bbolt_key() {
+        String longest = "é".repeat(RequestChecks.MAX_NAME_BYTES / 2);
+        AuthRoleAddRequest.Builder role = AuthRoleAddRequest.newBuilder();
+        AuthUserAddRequest.Builder user = AuthUserAddRequest.newBuilder();
+
+        assertThat(RequestChecks.checkNewName(role.setName(longest).build())).isNull();
+        assertThat(RequestChecks.checkNewName(user.setName(longest).build())).isNull();
+        assertThat(RequestChecks.checkNewName(role.setName(longest + "x").build()))
+                .isEqualTo(ApiError.ROLE_NAME_TOO_LONG);
+        assertThat(RequestChecks.checkNewName(user.setName(longest + "x").build()))
+                .isEqualTo(ApiError.USER_NAME_TOO_LONG);
     }
 }

@@ -27,6 +27,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.AuthChange;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Login;
+import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.server.node.Node;
@@ -82,7 +83,7 @@ public final class AuthService {
         return (call, message) -> {
             Message request = call.parse(change.requests(), message);
             if (request != null) {
-                write(call, change, request.toByteArray());
+                write(call, change, request);
             }
         };
     }
@@ -107,8 +108,8 @@ public final class AuthService {
         }
     }
 
-    private void writeLater(UnaryCall call, AuthChange change, MessageLite request) {
-        call.raw().loop().execute(() -> write(call, change, request.toByteArray()));
+    private void writeLater(UnaryCall call, AuthChange change, Message request) {
+        call.raw().loop().execute(() -> write(call, change, request));
     }
 
     private static void failLater(UnaryCall call, ApiError error) {
@@ -116,11 +117,16 @@ public final class AuthService {
     }
 
     /** The answers to all changes are a header and nothing else. */
-    private void write(UnaryCall call, AuthChange change, byte[] request) {
+    private void write(UnaryCall call, AuthChange change, Message request) {
+        ApiError invalid = RequestChecks.checkNewName(request);
+        if (invalid != null) {
+            call.fail(invalid);
+            return;
+        }
         submit(
                 call,
                 change,
-                request,
+                request.toByteArray(),
                 result -> call.reply(Messages.frame(
                         call.raw(),
                         AuthEnableResponse.newBuilder()
