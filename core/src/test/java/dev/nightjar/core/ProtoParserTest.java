@@ -134,7 +134,9 @@ class ProtoParserTest {
         assertThat(ProtoParser.parseRequest(TxnRequest.parser(), bytes, 4)).isEqualTo(request);
         assertThatThrownBy(() -> ProtoParser.parseRequest(TxnRequest.parser(), bytes, 3))
                 .isInstanceOf(TooManyElementsException.class);
-        assertThat(ProtoParser.parse(TxnRequest.parser(), fill("\n\0").substring(0, 100_000).toByteArray())
+        assertThat(ProtoParser.parse(
+                                TxnRequest.parser(),
+                                fill("\n\0").substring(0, 100_000).toByteArray())
                         .getCompareCount())
                 .isEqualTo(50_000);
     }

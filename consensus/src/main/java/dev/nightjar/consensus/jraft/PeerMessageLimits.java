@@ -43,7 +43,8 @@ final class PeerMessageLimits {
         long seenFields = 0;
         for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
             FieldDescriptor field = type.findFieldByNumber(WireFormat.getTagFieldNumber(tag));
-            if (field == null || WireFormat.getTagWireType(tag) != field.getLiteType().getWireType()) {
+            if (field == null
+                    || WireFormat.getTagWireType(tag) != field.getLiteType().getWireType()) {
                 skip(tag);
                 continue;
             }

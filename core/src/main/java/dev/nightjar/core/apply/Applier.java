@@ -197,13 +197,16 @@ public final class Applier {
             case COMPACTION -> compact(ProtoParser.parse(CompactionRequest.parser(), body));
             case MEMBER_SET -> setMember(body);
             case MEMBER_CHANGE -> changeMembers(MemberChange.decode(body));
-            case ALARM -> new Result.Alarms(store.currentRevision(), alarms.apply(ProtoParser.parse(AlarmRequest.parser(), body)));
+            case ALARM ->
+                new Result.Alarms(
+                        store.currentRevision(), alarms.apply(ProtoParser.parse(AlarmRequest.parser(), body)));
             case LEASE_GRANT ->
                 alarms.isRaised(AlarmType.NOSPACE)
                         ? new Result.Failed(ApiError.NO_SPACE)
                         : leases.grant(LeaseCommand.decode(body));
             case LEASE_REVOKE ->
-                leases.revoke(ProtoParser.parse(LeaseRevokeRequest.parser(), body).getID(), may);
+                leases.revoke(
+                        ProtoParser.parse(LeaseRevokeRequest.parser(), body).getID(), may);
             case LEASE_EXPIRE -> leases.expire(LeaseCommand.decode(body));
             case LEASE_RENEW -> leases.renew(LeaseRenewals.decode(body));
             case LEASE_CLOCK -> leases.clock(LeaseCommand.decode(body));

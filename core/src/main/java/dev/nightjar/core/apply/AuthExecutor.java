@@ -64,8 +64,10 @@ final class AuthExecutor {
             case LOGIN -> throw new IllegalStateException("a login changes nothing");
             case USER_ADD -> auth.addUser(ProtoParser.parse(AuthUserAddRequest.parser(), request));
             case USER_DELETE ->
-                auth.deleteUser(ProtoParser.parse(AuthUserDeleteRequest.parser(), request).getName());
-            case USER_CHANGE_PASSWORD -> auth.changePassword(ProtoParser.parse(AuthUserChangePasswordRequest.parser(), request));
+                auth.deleteUser(ProtoParser.parse(AuthUserDeleteRequest.parser(), request)
+                        .getName());
+            case USER_CHANGE_PASSWORD ->
+                auth.changePassword(ProtoParser.parse(AuthUserChangePasswordRequest.parser(), request));
             case USER_GRANT_ROLE -> {
                 AuthUserGrantRoleRequest grant = ProtoParser.parse(AuthUserGrantRoleRequest.parser(), request);
                 yield auth.grantRole(grant.getUser(), grant.getRole());
@@ -74,11 +76,16 @@ final class AuthExecutor {
                 AuthUserRevokeRoleRequest revoke = ProtoParser.parse(AuthUserRevokeRoleRequest.parser(), request);
                 yield auth.revokeRole(revoke.getName(), revoke.getRole());
             }
-            case ROLE_ADD -> auth.addRole(ProtoParser.parse(AuthRoleAddRequest.parser(), request).getName());
+            case ROLE_ADD ->
+                auth.addRole(
+                        ProtoParser.parse(AuthRoleAddRequest.parser(), request).getName());
             case ROLE_DELETE ->
-                auth.deleteRole(ProtoParser.parse(AuthRoleDeleteRequest.parser(), request).getRole());
-            case ROLE_GRANT_PERMISSION -> auth.grantPermission(ProtoParser.parse(AuthRoleGrantPermissionRequest.parser(), request));
-            case ROLE_REVOKE_PERMISSION -> auth.revokePermission(ProtoParser.parse(AuthRoleRevokePermissionRequest.parser(), request));
+                auth.deleteRole(ProtoParser.parse(AuthRoleDeleteRequest.parser(), request)
+                        .getRole());
+            case ROLE_GRANT_PERMISSION ->
+                auth.grantPermission(ProtoParser.parse(AuthRoleGrantPermissionRequest.parser(), request));
+            case ROLE_REVOKE_PERMISSION ->
+                auth.revokePermission(ProtoParser.parse(AuthRoleRevokePermissionRequest.parser(), request));
         };
     }
 }

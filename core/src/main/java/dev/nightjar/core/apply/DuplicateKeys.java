@@ -4,13 +4,14 @@
  */
 package dev.nightjar.core.apply;
 
-import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.mvcc.ChangedKeys;
+import dev.nightjar.core.mvcc.RangeQuery;
 import java.util.ArrayList;
-import java.util.Comparator;
+import java.util.Arrays;
 import java.util.List;
 import java.util.NavigableSet;
 import java.util.TreeSet;
@@ -27,8 +28,6 @@ import org.jspecify.annotations.Nullable;
  * two events of one key at one revision, so it is refused here like its mirror image.
  */
 final class DuplicateKeys {
-    private static final Comparator<ByteString> ORDER = ByteString.unsignedLexicographicalComparator();
-
     private DuplicateKeys() {}
 
     static @Nullable ApiError check(TxnRequest request) {
@@ -38,26 +37,46 @@ final class DuplicateKeys {
     }
 
     /** The keys that a list of operations puts and the ranges that it deletes. */
-    private record Changes(NavigableSet<ByteString> puts, List<DeleteRangeRequest> deletes) {
-        Changes() {
-            this(new TreeSet<>(ORDER), new ArrayList<>());
+    private static final class Changes {
+        private final NavigableSet<byte[]> puts = new TreeSet<>(Arrays::compareUnsigned);
+        private final List<RangeQuery> deletes = new ArrayList<>();
+        private final ChangedKeys deleted = new ChangedKeys();
+
+        int size() {
+            return puts.size() + deletes.size();
         }
 
-        boolean deletesOneOf(NavigableSet<ByteString> keys) {
-            return deletes.stream().anyMatch(range -> touches(range, keys));
+        void delete(RangeQuery range) {
+            deletes.add(range);
+            deleted.add(range.key(), range.end());
         }
 
-        boolean putsOneOf(NavigableSet<ByteString> keys) {
-            return keys.stream().anyMatch(puts::contains);
+        /** Symmetric. Iterates over the smaller side only, as does {@link #union}, to avoid quadratic time. */
+        boolean clashes(Changes other) {
+            if (other.size() > size()) {
+                return other.clashes(this);
+            }
+            return other.puts.stream().anyMatch(key -> puts.contains(key) || deleted.touches(RangeQuery.of(key)))
+                    || other.deletes.stream().anyMatch(this::putsKeyIn);
         }
 
-        boolean clashes(Changes later) {
-            return putsOneOf(later.puts) || deletesOneOf(later.puts) || later.deletesOneOf(puts);
-        }
-
-        void add(Changes other) {
+        /** Adds the smaller side to the larger and returns that. */
+        Changes union(Changes other) {
+            if (other.size() > size()) {
+                return other.union(this);
+            }
             puts.addAll(other.puts);
-            deletes.addAll(other.deletes);
+            other.deletes.forEach(this::delete);
+            return this;
+        }
+
+        private boolean putsKeyIn(RangeQuery range) {
+            if (range.isSingleKey()) {
+                return puts.contains(range.key());
+            }
+            byte[] first = puts.ceiling(range.key());
+            boolean toTheEnd = range.end().length == 1 && range.end()[0] == 0;
+            return first != null && (toTheEnd || Arrays.compareUnsigned(first, range.end()) < 0);
         }
     }
 
@@ -67,33 +86,23 @@ final class DuplicateKeys {
         for (RequestOp op : ops) {
             Changes one = new Changes();
             if (op.hasRequestPut()) {
-                one.puts.add(op.getRequestPut().getKey());
+                one.puts.add(op.getRequestPut().getKey().toByteArray());
             } else if (op.hasRequestDeleteRange()) {
-                one.deletes.add(op.getRequestDeleteRange());
+                DeleteRangeRequest delete = op.getRequestDeleteRange();
+                one.delete(RangeQueries.all(delete.getKey(), delete.getRangeEnd()));
             } else if (op.hasRequestTxn()) {
                 Changes success = collect(op.getRequestTxn().getSuccessList());
                 Changes failure = collect(op.getRequestTxn().getFailureList());
                 if (success == null || failure == null) {
                     return null;
                 }
-                one.add(success);
-                one.add(failure);
+                one = success.union(failure);
             }
             if (all.clashes(one)) {
                 return null;
             }
-            all.add(one);
+            all = all.union(one);
         }
         return all;
-    }
-
-    private static boolean touches(DeleteRangeRequest range, NavigableSet<ByteString> keys) {
-        ByteString end = range.getRangeEnd();
-        if (end.isEmpty()) {
-            return keys.contains(range.getKey());
-        }
-        ByteString first = keys.ceiling(range.getKey());
-        boolean toTheEnd = end.size() == 1 && end.byteAt(0) == 0;
-        return first != null && (toTheEnd || ORDER.compare(first, end) < 0);
     }
 }

@@ -4,11 +4,11 @@
  */
 package dev.nightjar.core.apply;
 
-import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.Compare;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.mvcc.KvView;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -81,12 +81,18 @@ final class TxnPath {
             case MOD -> holds(compare, kv.modRevision());
             case LEASE -> holds(compare, kv.lease());
             case VALUE ->
-                result(
-                        compare,
-                        ByteString.unsignedLexicographicalComparator()
-                                .compare(ByteString.copyFrom(kv.value()), compare.getValue()));
+                result(compare, compareUnsigned(kv.value(), compare.getValue().asReadOnlyByteBuffer()));
             case UNRECOGNIZED -> result(compare, 0);
         };
+    }
+
+    /** Reads no more of the stored value than the operand is long, so the request pays for the comparison. */
+    private static int compareUnsigned(ByteBuffer stored, ByteBuffer operand) {
+        int at = stored.mismatch(operand);
+        if (at < 0 || at == stored.remaining() || at == operand.remaining()) {
+            return Integer.compare(stored.remaining(), operand.remaining());
+        }
+        return Byte.compareUnsigned(stored.get(stored.position() + at), operand.get(operand.position() + at));
     }
 
     private static boolean holds(Compare compare, long stored) {

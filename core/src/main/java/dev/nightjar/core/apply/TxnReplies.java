@@ -14,6 +14,7 @@ import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.DeferredRead.Written;
+import dev.nightjar.core.mvcc.ChangedKeys;
 import dev.nightjar.core.mvcc.DeleteResult;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.RangeQuery;
@@ -37,6 +38,11 @@ final class TxnReplies {
     private final long baseRevision;
     private final List<Written> written = new ArrayList<>();
     private final List<DeferredRead> deferred = new ArrayList<>();
+
+    /** The first {@link #indexedWrites} of {@link #written}; filled only when a read is deferred. */
+    private final ChangedKeys writtenKeys = new ChangedKeys();
+
+    private int indexedWrites;
     private long lowestRevision;
     private int operations;
 
@@ -88,12 +94,23 @@ final class TxnReplies {
             if (query.countOnly()) {
                 return counted;
             }
-            if (counted.count() > FEW_KEYS) {
+            if (counted.count() > FEW_KEYS || sortsLargeValues(query)) {
                 return null;
             }
         }
         RangeResult result = reader.range(query);
         return share.take(result.kvs(), query.keysOnly()) ? result : null;
+    }
+
+    /** Sorting by value may read every value in full, even if the response has few or none of them. */
+    private boolean sortsLargeValues(RangeQuery query) {
+        if (query.sort().target() != RangeQuery.SortTarget.VALUE) {
+            return false;
+        }
+        long bytes = reader.range(RangeQuery.range(query.key(), query.end())).kvs().stream()
+                .mapToLong(KvView::valueLength)
+                .sum();
+        return bytes > AnswerShare.COMMAND_BYTES;
     }
 
     void previous(PutResponse.Builder response, byte[] key, KvView previous) {
@@ -116,7 +133,20 @@ final class TxnReplies {
         boolean old = query.revision() > 0;
         RangeQuery fixed = old ? query : query.atRevision(baseRevision);
         lowestRevision = Math.min(lowestRevision, fixed.revision());
-        deferred.add(new DeferredRead(operations - 1, fixed, written, old ? 0 : written.size(), tag, totals));
+        List<Written> seen = old ? List.of() : writesSeenBy(query);
+        deferred.add(new DeferredRead(operations - 1, fixed, seen, seen.size(), tag, totals));
+    }
+
+    /** Each deferred read goes through its list of writes, so only a multi-key range is given all of them. */
+    private List<Written> writesSeenBy(RangeQuery query) {
+        for (; indexedWrites < written.size(); indexedWrites++) {
+            Written write = written.get(indexedWrites);
+            writtenKeys.add(write.key(), write.end());
+        }
+        if (!writtenKeys.touches(query)) {
+            return List.of();
+        }
+        return query.isSingleKey() ? List.of(new Written(query.key(), query.end())) : written;
     }
 
     /**
@@ -136,8 +166,8 @@ final class TxnReplies {
 
     private static KeyValue keyValue(KvView kv, boolean keyOnly) {
         try {
-            KeyValue keyValue = ProtoParser.parse(KeyValue.parser(), kv.encoded());
-            return keyOnly ? keyValue.toBuilder().clearValue().build() : keyValue;
+            int length = keyOnly ? kv.encodedLengthWithoutValue() : kv.encodedLength();
+            return ProtoParser.parse(KeyValue.parser(), kv.encoded().limit(length));
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalStateException("the store holds a key-value that cannot be read", e);
         }

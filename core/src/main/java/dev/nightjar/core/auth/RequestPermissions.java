@@ -12,8 +12,10 @@ import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.ApiError;
+import java.util.HashSet;
 import java.util.List;
 import java.util.NavigableSet;
+import java.util.Set;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -59,29 +61,32 @@ public record RequestPermissions(AuthView view, Caller caller, LongFunction<Navi
 
     /** A transaction: its compares and both branches, as the outcome of a compare tells of the keys as well. */
     public @Nullable ApiError check(TxnRequest request) {
-        if (!view.enabled()) {
-            return null;
-        }
+        return view.enabled() ? check(request, new HashSet<>()) : null;
+    }
+
+    /** @param checkedLeases a lease can have many keys, so each is checked only once */
+    private @Nullable ApiError check(TxnRequest request, Set<Long> checkedLeases) {
         for (Compare compare : request.getCompareList()) {
             ApiError error = checkRange(Access.READ, compare.getKey(), compare.getRangeEnd());
             if (error != null) {
                 return error;
             }
         }
-        ApiError error = check(request.getSuccessList());
-        return error != null ? error : check(request.getFailureList());
+        ApiError error = check(request.getSuccessList(), checkedLeases);
+        return error != null ? error : check(request.getFailureList(), checkedLeases);
     }
 
-    private @Nullable ApiError check(List<RequestOp> operations) {
+    private @Nullable ApiError check(List<RequestOp> operations, Set<Long> checkedLeases) {
         for (RequestOp operation : operations) {
             ApiError error = switch (operation.getRequestCase()) {
                 case REQUEST_RANGE -> check(operation.getRequestRange());
                 case REQUEST_PUT -> {
                     PutRequest put = operation.getRequestPut();
-                    yield checkPut(put.getKey().toByteArray(), put.getLease(), put.getPrevKv());
+                    long lease = checkedLeases.add(put.getLease()) ? put.getLease() : 0;
+                    yield checkPut(put.getKey().toByteArray(), lease, put.getPrevKv());
                 }
                 case REQUEST_DELETE_RANGE -> check(operation.getRequestDeleteRange());
-                case REQUEST_TXN -> check(operation.getRequestTxn());
+                case REQUEST_TXN -> check(operation.getRequestTxn(), checkedLeases);
                 case REQUEST_NOT_SET -> null;
             };
             if (error != null) {

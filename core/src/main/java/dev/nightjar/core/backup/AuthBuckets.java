@@ -43,7 +43,8 @@ final class AuthBuckets {
                 all(database, BucketNames.AUTH_ROLES, Role.parser()));
     }
 
-    private static <T extends Message> List<T> all(Database database, String bucket, Parser<T> parser) throws IOException {
+    private static <T extends Message> List<T> all(Database database, String bucket, Parser<T> parser)
+            throws IOException {
         List<T> all = new ArrayList<>();
         database.read(bucket, (name, value) -> {
             try {

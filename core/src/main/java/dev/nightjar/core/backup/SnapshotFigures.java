@@ -60,7 +60,9 @@ public record SnapshotFigures(long hash, long revision, long keys, long sizeByte
     /** Notes a change and returns its revision. */
     private static long change(KeySet keys, byte[] key, MemorySegment value) throws IOException {
         RevisionKey change = RevisionKey.parse(key);
-        byte[] changed = ProtoParser.parse(KeyValue.parser(), value.asByteBuffer()).getKey().toByteArray();
+        byte[] changed = ProtoParser.parse(KeyValue.parser(), value.asByteBuffer())
+                .getKey()
+                .toByteArray();
         if (change.tombstone()) {
             keys.remove(changed);
         } else {

@@ -9,6 +9,9 @@ import dev.nightjar.core.storage.RecordStore;
 /** What reads will come to, told before they are made. Any thread. */
 public final class ReadEstimate {
 
+    /** An estimate runs on an event loop, so it gives up after skipping this many deleted keys. */
+    private static final int MAX_SKIPPED_ENTRIES = 4096;
+
     private final MvccStore store;
 
     public ReadEstimate(MvccStore store) {
@@ -17,7 +20,7 @@ public final class ReadEstimate {
 
     /**
      * Bytes of the newest values of one key, or of the first keys of a range up to a small limit; 0 if the query cannot
-     * be answered.
+     * be answered, {@link Integer#MAX_VALUE} if they are behind too many deleted keys.
      */
     public long heldBytes(RangeQuery query) {
         if (query.isSingleKey()) {
@@ -33,9 +36,52 @@ public final class ReadEstimate {
             }
             return place == 0 ? 0 : RangeWalk.record(places, place).bodyLength();
         }
+        if (countEntries(query, query.limit() + 1, MAX_SKIPPED_ENTRIES) > MAX_SKIPPED_ENTRIES) {
+            return Integer.MAX_VALUE;
+        }
         RangeQuery first = query.atRevision(0).withSort(RangeQuery.SortTarget.KEY, RangeQuery.SortOrder.NONE);
         try (RangeCursor some = store.piece(first, Long.MAX_VALUE, false)) {
             return some.bytes();
+        }
+    }
+
+    /**
+     * Returns the number of index entries that a scan of the range visits, including deleted keys that have not been
+     * compacted. Stops soon after the count exceeds {@code enough}.
+     */
+    public long indexEntries(RangeQuery query, long enough) {
+        return countEntries(query, Long.MAX_VALUE, enough);
+    }
+
+    /** Stops at the end of the chunk in which {@code keys} existing keys or over {@code enough} entries are seen. */
+    private long countEntries(RangeQuery query, long keys, long enough) {
+        StoreState now = store.state();
+        EntryCounter counter = new EntryCounter(query, now.publishedRevision());
+        while (!counter.isDone() && counter.keys < keys && counter.entries <= enough) {
+            long stamp = now.lock().readLock();
+            try {
+                counter.readChunk(now.index());
+            } finally {
+                now.lock().unlockRead(stamp);
+            }
+        }
+        return counter.entries;
+    }
+
+    private static final class EntryCounter extends EntryWalk {
+        private final long revision;
+        private long entries;
+        private long keys;
+
+        EntryCounter(RangeQuery query, long revision) {
+            super(query.key(), query.isSingleKey() ? KeyBytes.successor(query.key()) : RangeWalk.end(query.end()));
+            this.revision = revision;
+        }
+
+        @Override
+        void see(KeyIndex index, int page, int slot) {
+            entries++;
+            keys += index.visible(page, slot, revision) == 0 ? 0 : 1;
         }
     }
 

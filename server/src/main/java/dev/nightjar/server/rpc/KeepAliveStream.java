@@ -93,7 +93,8 @@ final class KeepAliveStream implements RawCall.Listener {
     public void onMessage(ByteBuf message) {
         long id;
         try {
-            id = ProtoParser.parseRequest(LeaseKeepAliveRequest.parser(), message.nioBuffer()).getID();
+            id = ProtoParser.parseRequest(LeaseKeepAliveRequest.parser(), message.nioBuffer())
+                    .getID();
         } catch (InvalidProtocolBufferException e) {
             end(Messages.malformed(e));
             return;

@@ -74,7 +74,7 @@ public final class KvService {
         this.ranges = new RangeCalls(node, replies, longReplies, observer, gate);
         this.estimate = new ReadEstimate(node.store());
         this.maxSize = limits.size;
-        this.txnLimits = new TxnLimits(limits.txnOps);
+        this.txnLimits = new TxnLimits(limits.txnOps, estimate);
     }
 
     /** {@code KV.Put}. */
@@ -189,9 +189,13 @@ public final class KvService {
     }
 
     private void writeTxn(UnaryCall call, TxnRequest request, byte[] body, @Nullable ApiError refused) {
-        ApiError error = refused == null && deleteLimit.isExceededBy(request, node.store())
-                ? ApiError.REQUEST_TOO_LARGE
-                : refused;
+        ApiError error = refused;
+        if (error == null && txnLimits.isExceededBy(request)) {
+            error = ApiError.TOO_MANY_OPS;
+        }
+        if (error == null && deleteLimit.isExceededBy(request, node.store())) {
+            error = ApiError.REQUEST_TOO_LARGE;
+        }
         write(call, CommandType.TXN, body, error, error == null ? sizes().expected(request) : Expected.LITTLE);
     }
 

@@ -57,7 +57,8 @@ final class ObserveCall implements RawCall.Listener {
         }
         ByteString asked;
         try {
-            asked = ProtoParser.parseRequest(LeaderRequest.parser(), message.nioBuffer()).getName();
+            asked = ProtoParser.parseRequest(LeaderRequest.parser(), message.nioBuffer())
+                    .getName();
         } catch (InvalidProtocolBufferException e) {
             end(Messages.malformed(e));
             return;

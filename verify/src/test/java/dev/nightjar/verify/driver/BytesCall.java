@@ -59,16 +59,23 @@ public final class BytesCall extends ClientCall.Listener<byte[]> {
             Metadata headers,
             Duration limit,
             List<byte[]> requests) {
+        String name =
+                MethodDescriptor.generateFullMethodName(method.getService().getFullName(), method.getName());
+        CallOptions options = CallOptions.DEFAULT.withDeadlineAfter(limit.toNanos(), TimeUnit.NANOSECONDS);
+        return start(channel, name, headers, options, requests);
+    }
+
+    /** The same for a method given by its full name, with any options. */
+    public static CompletableFuture<Outcome> start(
+            Channel channel, String method, Metadata headers, CallOptions options, List<byte[]> requests) {
         // With streams both ways the client has no opinion on how many messages there should be.
         MethodDescriptor<byte[], byte[]> anything = MethodDescriptor.<byte[], byte[]>newBuilder()
                 .setType(MethodDescriptor.MethodType.BIDI_STREAMING)
-                .setFullMethodName(MethodDescriptor.generateFullMethodName(
-                        method.getService().getFullName(), method.getName()))
+                .setFullMethodName(method)
                 .setRequestMarshaller(BYTES)
                 .setResponseMarshaller(BYTES)
                 .build();
-        ClientCall<byte[], byte[]> call =
-                channel.newCall(anything, CallOptions.DEFAULT.withDeadlineAfter(limit.toNanos(), TimeUnit.NANOSECONDS));
+        ClientCall<byte[], byte[]> call = channel.newCall(anything, options);
         BytesCall listener = new BytesCall();
         call.start(listener, headers);
         call.request(Integer.MAX_VALUE);

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.UnaryOperator;
 
 /** Puts one key again and again beside something large, and tells how long a put had to wait at most. */
 final class OtherWriter implements AutoCloseable {
@@ -21,13 +22,24 @@ final class OtherWriter implements AutoCloseable {
     private static final int QUIET_PUTS = 21;
 
     private final String endpoint;
+    private final UnaryOperator<ApiClient> credentials;
     private final long boundMillis;
     private final CompletableFuture<Long> longestMillis;
     private volatile boolean stopped;
 
     /** Returns when it knows how long a put takes while there is nothing large, and from then on puts beside. */
     OtherWriter(String endpoint) {
+        this(endpoint, UnaryOperator.identity());
+    }
+
+    /** The same as a user who has logged in. */
+    OtherWriter(String endpoint, String token) {
+        this(endpoint, api -> api.withToken(token));
+    }
+
+    private OtherWriter(String endpoint, UnaryOperator<ApiClient> credentials) {
         this.endpoint = endpoint;
+        this.credentials = credentials;
         long relative = TimeUnit.NANOSECONDS.toMillis(DELAY_TIMES * quietNanos());
         this.boundMillis = Math.clamp(relative, DELAY_BOUND_MILLIS, 3 * DELAY_BOUND_MILLIS);
         this.longestMillis = CompletableFuture.supplyAsync(this::write);
@@ -35,7 +47,7 @@ final class OtherWriter implements AutoCloseable {
 
     private long quietNanos() {
         List<Long> nanos = new ArrayList<>();
-        try (ApiClient api = new ApiClient(endpoint)) {
+        try (ApiClient api = credentials.apply(new ApiClient(endpoint))) {
             for (int i = 0; i < QUIET_PUTS; i++) {
                 nanos.add(putNanos(api));
             }
@@ -51,7 +63,7 @@ final class OtherWriter implements AutoCloseable {
 
     private long write() {
         long longest = 0;
-        try (ApiClient api = new ApiClient(endpoint)) {
+        try (ApiClient api = credentials.apply(new ApiClient(endpoint))) {
             while (!stopped) {
                 longest = Math.max(longest, putNanos(api));
             }
