@@ -118,7 +118,9 @@ public final class AuthService {
 
     /** The answers to all changes are a header and nothing else. */
     private void write(UnaryCall call, AuthChange change, Message request) {
-        ApiError invalid = RequestChecks.checkNewName(request);
+        ApiError invalid = maxSize.isExceededBy(request.getSerializedSize())
+                ? ApiError.REQUEST_TOO_LARGE
+                : RequestChecks.checkNewName(request);
         if (invalid != null) {
             call.fail(invalid);
             return;
