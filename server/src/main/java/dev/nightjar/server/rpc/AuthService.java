@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.rpc;
 
+import com.google.protobuf.Message;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import dev.nightjar.api.etcdserverpb.AuthEnableResponse;
@@ -26,6 +27,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.AuthChange;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Login;
+import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.server.node.Node;
@@ -33,7 +35,6 @@ import dev.nightjar.server.node.PendingWrite;
 import dev.nightjar.server.security.Passwords;
 import dev.nightjar.server.security.Tokens;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufUtil;
 import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -77,11 +78,12 @@ public final class AuthService {
 
     // ---- changes
 
-    /** The handler of a method whose request goes into the log as it is, if it is one: nobody could apply another. */
+    /** The handler of a method whose request goes into the log unchanged, except for unknown fields. */
     UnaryCall.Handler change(AuthChange change) {
         return (call, message) -> {
-            if (call.parse(change.requests(), message) != null) {
-                write(call, change, ByteBufUtil.getBytes(message));
+            Message request = call.parse(change.requests(), message);
+            if (request != null) {
+                write(call, change, request);
             }
         };
     }
@@ -106,8 +108,8 @@ public final class AuthService {
         }
     }
 
-    private void writeLater(UnaryCall call, AuthChange change, MessageLite request) {
-        call.raw().loop().execute(() -> write(call, change, request.toByteArray()));
+    private void writeLater(UnaryCall call, AuthChange change, Message request) {
+        call.raw().loop().execute(() -> write(call, change, request));
     }
 
     private static void failLater(UnaryCall call, ApiError error) {
@@ -115,11 +117,18 @@ public final class AuthService {
     }
 
     /** The answers to all changes are a header and nothing else. */
-    private void write(UnaryCall call, AuthChange change, byte[] request) {
+    private void write(UnaryCall call, AuthChange change, Message request) {
+        ApiError invalid = maxSize.isExceededBy(request.getSerializedSize())
+                ? ApiError.REQUEST_TOO_LARGE
+                : RequestChecks.checkNewName(request);
+        if (invalid != null) {
+            call.fail(invalid);
+            return;
+        }
         submit(
                 call,
                 change,
-                request,
+                request.toByteArray(),
                 result -> call.reply(Messages.frame(
                         call.raw(),
                         AuthEnableResponse.newBuilder()
@@ -292,7 +301,7 @@ public final class AuthService {
     }
 
     /** For requests that say nothing, though they may be malformed. */
-    private void readAll(UnaryCall call, Parser<?> parser, ByteBuf message, Answer answer) {
+    private void readAll(UnaryCall call, Parser<? extends Message> parser, ByteBuf message, Answer answer) {
         if (call.parse(parser, message) != null) {
             read(call, view -> null, answer);
         }

@@ -8,6 +8,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.auth.Access;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.Node;
@@ -91,7 +92,8 @@ final class KeepAliveStream implements RawCall.Listener {
         }
         long id;
         try {
-            id = LeaseKeepAliveRequest.parseFrom(message.nioBuffer()).getID();
+            id = ProtoParser.parseRequest(LeaseKeepAliveRequest.parser(), message.nioBuffer())
+                    .getID();
         } catch (InvalidProtocolBufferException e) {
             end(Messages.malformed(e));
             return;

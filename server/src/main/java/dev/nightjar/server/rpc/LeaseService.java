@@ -29,7 +29,6 @@ import dev.nightjar.server.node.PendingWrite;
 import dev.nightjar.server.node.RenewalLog;
 import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.EventLoop;
 import java.time.Duration;
@@ -137,7 +136,7 @@ public final class LeaseService {
         write(
                 call,
                 CommandType.LEASE_REVOKE,
-                ByteBufUtil.getBytes(message),
+                request.toByteArray(),
                 call::fail,
                 leased -> call.reply(Messages.frame(
                         call.raw(),

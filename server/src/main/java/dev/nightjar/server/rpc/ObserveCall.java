@@ -9,6 +9,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.api.v3electionpb.LeaderRequest;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.wire.RawCall;
@@ -55,7 +56,8 @@ final class ObserveCall implements RawCall.Listener {
         }
         ByteString asked;
         try {
-            asked = LeaderRequest.parseFrom(message.nioBuffer()).getName();
+            asked = ProtoParser.parseRequest(LeaderRequest.parser(), message.nioBuffer())
+                    .getName();
         } catch (InvalidProtocolBufferException e) {
             end(Messages.malformed(e));
             return;
