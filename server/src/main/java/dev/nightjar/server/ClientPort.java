@@ -4,8 +4,6 @@
  */
 package dev.nightjar.server;
 
-import dev.nightjar.server.observe.Metrics;
-import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.api.etcdserverpb.AuthGrpc;
 import dev.nightjar.api.etcdserverpb.ClusterGrpc;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
@@ -19,6 +17,7 @@ import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.gateway.Gateway;
 import dev.nightjar.server.node.Node;
+import dev.nightjar.server.observe.Metrics;
 import dev.nightjar.server.rpc.AuthService;
 import dev.nightjar.server.rpc.Authority;
 import dev.nightjar.server.rpc.CallGuard;
@@ -42,6 +41,7 @@ import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.ListenException;
 import dev.nightjar.wire.RawHandler;
+import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.WireServer;
@@ -169,7 +169,7 @@ final class ClientPort {
             Function<@Nullable HttpHandler, HttpHandler> http,
             Tokens tokens,
             BiFunction<String, RawHandler, RawHandler> tracing,
- RequestBudget budget) {}
+            RequestBudget budget) {}
 
     /** Methods whose calls last until the client ends them. */
     static final Set<String> ENDLESS = Set.of(
@@ -238,7 +238,8 @@ final class ClientPort {
 
     /** Returns the budget that all ports for clients and monitoring share, and publishes its metrics. */
     static RequestBudget budget(ServerConfig config, Metrics metrics) {
-        RequestBudget budget = RequestBudget.ofHeap((long) REQUEST_COPIES * config.requests().maxMessageBytes());
+        RequestBudget budget =
+                RequestBudget.ofHeap((long) REQUEST_COPIES * config.requests().maxMessageBytes());
         metrics.requestBudgetUsed.follow(budget::usedBytes);
         metrics.requestBudgetLimit.follow(budget::limitBytes);
         metrics.requestBudgetRejections.follow(budget::rejections);

@@ -4,12 +4,12 @@
  */
 package dev.nightjar.server;
 
-import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.ListenException;
+import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.WireServer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -33,7 +33,8 @@ final class HttpPort {
      * @param pages what is served
      * @throws StartFailure if one of the addresses cannot be listened on; none is then
      */
-    static WireServer open(ServerConfig config, EventLoops loops, List<ServerUrl> urls, HttpHandler pages, RequestBudget budget)
+    static WireServer open(
+            ServerConfig config, EventLoops loops, List<ServerUrl> urls, HttpHandler pages, RequestBudget budget)
             throws StartFailure {
         WireServer.Builder builder = WireServer.builder(loops)
                 .limits(ClientPort.limits(config))

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server;
 
-import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.server.bootstrap.Bootstrap;
@@ -32,6 +31,7 @@ import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.security.Tokens;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
+import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.WireServer;
 import io.netty.channel.EventLoop;
 import java.net.SocketAddress;
@@ -183,7 +183,8 @@ public final class Nightjar implements AutoCloseable {
                             new RequestMetrics(metrics, node.counts(), slow),
                             clientPages(config.http(), node, monitoring),
                             tokens,
-                            traces::of, budget));
+                            traces::of,
+                            budget));
             StartDefragmentation.begin(node, config.storage().startDefragMegabytes());
             undo.clear();
             return new Nightjar(config, loops, node, new Ports(clients, metricsPort, calls, traces, peers));

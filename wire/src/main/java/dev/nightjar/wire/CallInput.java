@@ -4,12 +4,12 @@
  */
 package dev.nightjar.wire;
 
-import org.jspecify.annotations.Nullable;
-import java.util.Objects;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.http2.Http2Stream;
 import java.io.IOException;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What the client sends on a call: cut into messages, decompressed, and kept under flow control while nobody wants it.
@@ -126,6 +126,10 @@ final class CallInput implements MessageAssembler.Sink {
             body.release();
             connection.cancelInflation(this);
         }
+    }
+
+    boolean tryRetain(long bytes) {
+        return delivered.tryRetain(bytes);
     }
 
     /** The service is done with the call, which may have been cancelled before. */

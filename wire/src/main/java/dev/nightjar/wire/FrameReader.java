@@ -4,15 +4,15 @@
  */
 package dev.nightjar.wire;
 
-import io.netty.handler.codec.http2.Http2Exception;
-import java.util.concurrent.TimeUnit;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.http2.Http2Error;
+import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.handler.codec.http2.Http2FrameAdapter;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.Http2Settings;
 import io.netty.handler.codec.http2.Http2Stream;
+import java.util.concurrent.TimeUnit;
 
 /** Takes a connection's frames, checked by Netty, in the order of the wire, to whom they concern; on its loop. */
 final class FrameReader extends Http2FrameAdapter {

@@ -190,6 +190,11 @@ final class GrpcCall extends StreamCall implements RawCall, StreamOwner {
     }
 
     @Override
+    public boolean tryRetain(long bytes) {
+        return state == State.OPEN && input.tryRetain(bytes);
+    }
+
+    @Override
     public void read(boolean enabled) {
         input.read(enabled);
     }

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.wire;
 
-import io.netty.channel.Channel;
 import io.grpc.Status;
 import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelPipeline;
@@ -85,7 +85,8 @@ final class Http1Connection extends SimpleChannelInboundHandler<Object> {
     private Http1Connection(PortConfig config, Channel channel) {
         this.config = config;
         account = config.account(channel);
-        meter = new Http1InputMeter(account, () -> evict(channel.pipeline().context(this), RequestBudget.TOO_MANY_BYTES));
+        meter = new Http1InputMeter(
+                account, () -> evict(channel.pipeline().context(this), RequestBudget.TOO_MANY_BYTES));
     }
 
     static void addTo(ChannelPipeline pipeline, PortConfig config) {
@@ -265,7 +266,8 @@ final class Http1Connection extends SimpleChannelInboundHandler<Object> {
             ctx.close();
         } else if (part.decoderResult().isFailure()) {
             boolean tooLong = part.decoderResult().cause() instanceof TooLongFrameException;
-            current.onInputFailed(Status.INVALID_ARGUMENT.withDescription(tooLong ? "header line too long" : "invalid byte in chunk length"));
+            current.onInputFailed(Status.INVALID_ARGUMENT.withDescription(
+                    tooLong ? "header line too long" : "invalid byte in chunk length"));
         } else {
             current.onBody(part.content(), last);
         }

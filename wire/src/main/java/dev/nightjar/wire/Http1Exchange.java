@@ -99,7 +99,9 @@ final class Http1Exchange implements HttpExchange {
 
     private void drop(int bytes) {
         droppedBytes += bytes;
-        if (droppedBytes > (long) WebSocketCall.TEXT_FACTOR * connection.config().limits().maxMessageBytes()) {
+        if (droppedBytes
+                > (long) WebSocketCall.TEXT_FACTOR
+                        * connection.config().limits().maxMessageBytes()) {
             ctx.close();
         } else if (!whole) {
             connection.readLater(ctx);

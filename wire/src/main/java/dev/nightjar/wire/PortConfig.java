@@ -4,8 +4,8 @@
  */
 package dev.nightjar.wire;
 
-import io.netty.util.AttributeKey;
 import io.netty.channel.Channel;
+import io.netty.util.AttributeKey;
 import org.jspecify.annotations.Nullable;
 
 /** What every connection of a port shares; immutable. */
@@ -18,7 +18,8 @@ record PortConfig(
         PortTuning tuning,
         UnreadBytes unread,
         RequestBudget budget) {
-    private static final AttributeKey<RequestBudget.Account> ACCOUNT = AttributeKey.valueOf(PortConfig.class, "account");
+    private static final AttributeKey<RequestBudget.Account> ACCOUNT =
+            AttributeKey.valueOf(PortConfig.class, "account");
 
     /**
      * Returns a connection's account in the budget; call on its event loop. Before an evicted connection is closed, its

@@ -15,8 +15,7 @@ import java.time.Duration;
  * @param answers how much memory answers may take
  * @param rstFrames resets that a client may send within {@link #RST_WINDOW_SECONDS}
  */
-record PortTuning(
-        Newcomers.Limits newcomers, Duration headerTimeout, AnswerLimits answers, int rstFrames) {
+record PortTuning(Newcomers.Limits newcomers, Duration headerTimeout, AnswerLimits answers, int rstFrames) {
 
     /** Window of the reset guard. */
     static final int RST_WINDOW_SECONDS = 30;
@@ -28,7 +27,6 @@ record PortTuning(
     private static final int RST_FRAMES = 50_000;
 
     static PortTuning defaults() {
-        return new PortTuning(
-                Newcomers.Limits.defaults(), HEADER_TIMEOUT, AnswerLimits.defaults(), RST_FRAMES);
+        return new PortTuning(Newcomers.Limits.defaults(), HEADER_TIMEOUT, AnswerLimits.defaults(), RST_FRAMES);
     }
 }

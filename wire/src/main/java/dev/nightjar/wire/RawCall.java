@@ -62,6 +62,14 @@ public interface RawCall extends CallConnection {
     /** Ends the call with a status and optional trailers. Does nothing after the call's end. */
     void finish(Status status, Metadata trailers);
 
+    /**
+     * Sets what the {@link RequestBudget} charges for the last request until the call is finished. By default that is
+     * the size of the message; a handler that keeps more calls this.
+     *
+     * @return false if the budget is exhausted; the handler then has to finish the call
+     */
+    boolean tryRetain(long bytes);
+
     /** Stops (false) or resumes (true) delivery of the client's messages; they stay under flow control meanwhile. */
     void read(boolean enabled);
 

@@ -4,10 +4,10 @@
  */
 package dev.nightjar.wire;
 
-import java.util.Iterator;
 import io.grpc.Status;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -245,7 +245,7 @@ public final class RequestBudget {
          * Like {@link #tryResize}, for a complete request that is about to be handed to its service. The request of an
          * authenticated connection is not evicted for some seconds, because failing its call would not undo a write.
          */
-        public boolean tryRetain(int requestBytes) {
+        public boolean tryRetain(long requestBytes) {
             if (!tryResize(requestBytes <= INLINE_REQUEST_BYTES ? 0 : requestBytes)) {
                 return false;
             }
@@ -392,7 +392,8 @@ public final class RequestBudget {
             }
             long excess = usedBytes.get() - evictingBytes.get() - (limitBytes - limitBytes / 8);
             if (candidates.stream().mapToLong(Candidate::bytes).sum() < excess) {
-                nextScanNanos = now + RESCAN_NANOS; // requests being processed fill the pool, and will end by themselves
+                nextScanNanos =
+                        now + RESCAN_NANOS; // requests being processed fill the pool, and will end by themselves
                 return;
             }
             candidates.sort(Comparator.comparingDouble(candidate -> -candidate.score(now)));

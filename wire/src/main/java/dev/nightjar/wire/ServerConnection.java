@@ -4,15 +4,10 @@
  */
 package dev.nightjar.wire;
 
-import io.netty.handler.codec.http2.Http2Headers;
-import java.util.Objects;
-import java.util.Map;
-import java.util.List;
-import java.util.LinkedHashSet;
-import io.netty.channel.Channel;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.EventLoop;
@@ -23,12 +18,17 @@ import io.netty.handler.codec.http2.Http2ConnectionEncoder;
 import io.netty.handler.codec.http2.Http2ConnectionHandler;
 import io.netty.handler.codec.http2.Http2Error;
 import io.netty.handler.codec.http2.Http2Exception;
+import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.Http2Settings;
 import io.netty.handler.codec.http2.Http2Stream;
 import io.netty.util.concurrent.Future;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
@@ -251,7 +251,7 @@ final class ServerConnection extends Http2ConnectionHandler {
     }
 
     private void chargeBuffers(Channel channel) {
-        long bytes = CODEC_BYTES + internalBuffer().capacity() + headerBlock.bufferedBytes();
+        long bytes = (long) CODEC_BYTES + internalBuffer().capacity() + headerBlock.bufferedBytes();
         if (!account().isAuthenticated()) {
             bytes += room.queuedBytes() + channel.bytesBeforeWritable(); // responses and control frames not yet read
         }
@@ -284,7 +284,9 @@ final class ServerConnection extends Http2ConnectionHandler {
     boolean admit(Http2Stream stream, Http2Headers headers) {
         int bytes = RequestBudget.CALL_BYTES;
         for (Map.Entry<CharSequence, CharSequence> header : headers) {
-            bytes += RequestBudget.HEADER_BYTES + header.getKey().length() + header.getValue().length();
+            bytes += RequestBudget.HEADER_BYTES
+                    + header.getKey().length()
+                    + header.getValue().length();
         }
         if (!account().tryOpenCall(bytes)) {
             return false;

@@ -27,7 +27,10 @@ final class StreamRouter {
         @Nullable CharSequence type = headers.get(GrpcHeaders.CONTENT_TYPE);
         boolean grpc = type != null && GrpcHeaders.isGrpc(type);
         if (!connection.admit(stream, headers)) {
-            refuse(stream, grpc ? HttpResponseStatus.OK : HttpResponseStatus.TOO_MANY_REQUESTS, RequestBudget.TOO_MANY_CALLS);
+            refuse(
+                    stream,
+                    grpc ? HttpResponseStatus.OK : HttpResponseStatus.TOO_MANY_REQUESTS,
+                    RequestBudget.TOO_MANY_CALLS);
             connection.onRejected();
             return;
         }

@@ -6,7 +6,6 @@ package dev.nightjar.wire;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -16,6 +15,7 @@ import java.io.IOException;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -35,8 +35,7 @@ class AnswerRoomTest {
 
     private static PortTuning tuning(AnswerLimits answers) {
         var defaults = PortTuning.defaults();
-        return new PortTuning(
-                defaults.newcomers(), defaults.headerTimeout(), answers, defaults.rstFrames());
+        return new PortTuning(defaults.newcomers(), defaults.headerTimeout(), answers, defaults.rstFrames());
     }
 
     private TestPort open(int waitingCalls) {

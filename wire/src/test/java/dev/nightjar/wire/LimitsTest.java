@@ -112,8 +112,8 @@ class LimitsTest {
     void a_flood_of_resets_ends_the_connection() throws Exception {
         var defaults = PortTuning.defaults();
         assertThat(defaults.rstFrames()).isEqualTo(50_000);
-        try (var port = withTuning(new PortTuning(
-                defaults.newcomers(), defaults.headerTimeout(), defaults.answers(), 50))) {
+        try (var port =
+                withTuning(new PortTuning(defaults.newcomers(), defaults.headerTimeout(), defaults.answers(), 50))) {
             var client = port.raw().greet();
             for (int i = 0; i < 51; i++) {
                 int stream = 2 * i + 1;
@@ -193,10 +193,7 @@ class LimitsTest {
             assertThat(port.raw().socket.getInputStream().read()).isEqualTo(-1);
         }
         try (var port = withTuning(new PortTuning(
-                defaults.newcomers(),
-                Duration.ofSeconds(1),
-                defaults.answers(),
-                defaults.rstFrames()))) {
+                defaults.newcomers(), Duration.ofSeconds(1), defaults.answers(), defaults.rstFrames()))) {
             var half = port.raw();
             half.bytes(Bytes.of("PRI * HTTP/2.0\r\n"));
             half.awaitEnd();

@@ -77,7 +77,8 @@ class RequestBudgetTest {
         }
         var _ = hold(user("new"), "new", MIB);
         advance(1);
-        assertThat(evicted).containsExactly("stalled 0", "stalled 1", "stalled 2", "stalled 3", "stalled 4", "stalled 5");
+        assertThat(evicted)
+                .containsExactly("stalled 0", "stalled 1", "stalled 2", "stalled 3", "stalled 4", "stalled 5");
     }
 
     @Test

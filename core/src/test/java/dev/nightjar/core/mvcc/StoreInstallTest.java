@@ -9,13 +9,13 @@ import static dev.nightjar.core.mvcc.StoreSteps.options;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import org.junit.jupiter.api.Tag;
 import dev.nightjar.core.storage.HostileFileSystem;
 import dev.nightjar.core.storage.SegmentLog;
 import dev.nightjar.core.storage.StoreFailedException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**

@@ -4,10 +4,10 @@
  */
 package dev.nightjar.server.gateway;
 
-import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.TimeSlicedQueue;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.TimeSlicedQueue;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -222,6 +222,11 @@ final class JsonCall implements RawCall, HttpCall.Listener {
     }
 
     // ---- the handler's side ----
+
+    @Override
+    public boolean tryRetain(long bytes) {
+        return state == State.OPEN && delivered.tryRetain(bytes);
+    }
 
     @Override
     public void read(boolean enabled) {

@@ -4,11 +4,11 @@
  */
 package dev.nightjar.server.gateway;
 
-import dev.nightjar.wire.RequestBudget;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import dev.nightjar.wire.HttpCall;
+import dev.nightjar.wire.RequestBudget;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.netty.buffer.ByteBuf;

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.http;
 
-import io.grpc.Status;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
@@ -14,6 +13,7 @@ import dev.nightjar.core.mvcc.RevisionCompactedException;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;
+import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.nio.charset.StandardCharsets;

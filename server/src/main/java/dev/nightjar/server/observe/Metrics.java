@@ -115,7 +115,8 @@ public final class Metrics extends MetricFamilies {
     public final LiveGauge requestBudgetUsed = live(
             "nightjar_request_budget_used_bytes", "Memory reserved for client connections, open calls and requests.");
     public final LiveGauge requestBudgetLimit = live(
-            "nightjar_request_budget_limit_bytes", "Size of the budget for client connections, open calls and requests.");
+            "nightjar_request_budget_limit_bytes",
+            "Size of the budget for client connections, open calls and requests.");
     public final LiveCounter requestBudgetRejections = read(
             "nightjar_request_budget_rejections_total",
             "Calls, requests and connections that were rejected or evicted because the budget was exhausted.");

@@ -151,6 +151,11 @@ public abstract class ForwardingCall implements RawCall {
     }
 
     @Override
+    public boolean tryRetain(long bytes) {
+        return call.tryRetain(bytes);
+    }
+
+    @Override
     public void read(boolean enabled) {
         call.read(enabled);
     }

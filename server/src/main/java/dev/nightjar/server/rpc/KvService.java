@@ -26,6 +26,7 @@ import dev.nightjar.server.node.PendingWrite;
 import dev.nightjar.server.node.PhysicalCompaction;
 import dev.nightjar.server.rpc.AnswerSizes.Expected;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.RequestBudget;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import java.io.IOException;
@@ -180,7 +181,11 @@ public final class KvService {
         }
         byte[] body = call.take(request.toByteArray());
         if (!RequestChecks.isReadOnly(request)
-                && !admitWrite(call, message, () -> RequestChecks.check(request, txnLimits.maxOps()), may -> may.check(request))) {
+                && !admitWrite(
+                        call,
+                        message,
+                        () -> RequestChecks.check(request, txnLimits.maxOps()),
+                        may -> may.check(request))) {
             return;
         }
         ApiError error = node.refusesForSpace(RequestChecks.cost(request))
@@ -188,6 +193,8 @@ public final class KvService {
                 : RequestChecks.check(request, txnLimits.maxOps());
         if (error != null || !RequestChecks.isReadOnly(request)) {
             writeTxn(call, request, body, orTooLarge(error, message));
+        } else if (!call.raw().tryRetain(body.length + TxnLimits.parsedBytes(request))) {
+            call.finish(RequestBudget.TOO_MANY_BYTES); // a read keeps the parsed request while it waits
         } else if (RequestChecks.isSerializable(request)) {
             read(call, may -> may.check(request), () -> readTxn(call, request));
         } else {

@@ -41,6 +41,9 @@ final class TxnLimits {
     /** A flat transaction has three lists. */
     private static final int TOTAL_OPS_FACTOR = 4;
 
+    /** Estimated heap of a parsed compare or operation, without its keys and values. */
+    private static final int ELEMENT_BYTES = 160;
+
     private final int maxOps;
     private final ReadEstimate estimate;
 
@@ -58,6 +61,23 @@ final class TxnLimits {
     /** Limit on compares and operations in all branches and at all levels. Enforced while parsing. */
     int maxTotalOps() {
         return Math.clamp((long) TOTAL_OPS_FACTOR * maxOps, DEFAULT_MAX_TOTAL_OPS, Integer.MAX_VALUE);
+    }
+
+    /** Returns the estimated heap of a parsed transaction, which can be thirty times its size on the wire. */
+    static long parsedBytes(TxnRequest request) {
+        return request.getSerializedSize() + ELEMENT_BYTES * elements(request);
+    }
+
+    private static long elements(TxnRequest request) {
+        return request.getCompareCount() + elements(request.getSuccessList()) + elements(request.getFailureList());
+    }
+
+    private static long elements(List<RequestOp> branch) {
+        long count = branch.size();
+        for (RequestOp op : branch) {
+            count += op.hasRequestTxn() ? elements(op.getRequestTxn()) : 0;
+        }
+        return count;
     }
 
     /** Returns whether the bulk operations of a transaction are too much work. */

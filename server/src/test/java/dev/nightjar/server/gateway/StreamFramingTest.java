@@ -81,7 +81,8 @@ class StreamFramingTest {
                         Map.of(WatchGrpc.getWatchMethod().getFullMethodName(), (call, _) -> new Sender(call)),
                         new WireObserver() {},
                         1 << 20,
-                        conversions))
+                        conversions,
+                        () -> false))
                 .start();
     }
 

@@ -176,7 +176,8 @@ class MetricsTest {
     void an_overlong_client_version_counts_as_unknown() {
         metrics.clientRequest(false, "9".repeat(60_000));
 
-        assertThat(text()).contains("etcd_server_client_requests_total{client_api_version=\"unknown\",type=\"unary\"} 1");
+        assertThat(text())
+                .contains("etcd_server_client_requests_total{client_api_version=\"unknown\",type=\"unary\"} 1");
     }
 
     @Test

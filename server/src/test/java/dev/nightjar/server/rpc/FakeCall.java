@@ -179,5 +179,10 @@ class FakeCall implements RawCall {
     }
 
     @Override
+    public boolean tryRetain(long bytes) {
+        return true;
+    }
+
+    @Override
     public void read(boolean enabled) {}
 }

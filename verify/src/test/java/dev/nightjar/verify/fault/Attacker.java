@@ -170,7 +170,9 @@ final class Attacker implements AutoCloseable {
         }
 
         Connection http2() throws IOException {
-            return text("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").frame(SETTINGS, 0, 0, new byte[0]).frame(SETTINGS, ACK, 0, new byte[0]);
+            return text("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+                    .frame(SETTINGS, 0, 0, new byte[0])
+                    .frame(SETTINGS, ACK, 0, new byte[0]);
         }
 
         Connection frame(int type, int flags, int streamId, byte[] payload) throws IOException {

@@ -10,11 +10,13 @@ import static dev.nightjar.verify.fault.Attacker.grpc;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
+import dev.nightjar.api.etcdserverpb.Compare;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.RequestOp;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
@@ -27,9 +29,12 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Base64;
+import java.util.Collections;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -68,8 +73,8 @@ class RequestFloodTest {
 
     @Test
     void many_small_unclosed_json_objects() throws Exception {
-        String request = "POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: 4000000\r\n\r\n{\"a\":\""
-                + "A".repeat(140_000);
+        String request =
+                "POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: 4000000\r\n\r\n{\"a\":\"" + "A".repeat(140_000);
         attack(1500, "{\"code\":8,", client -> client.reading().text(request));
     }
 
@@ -90,7 +95,10 @@ class RequestFloodTest {
                 .putShort((short) 0x81ff)
                 .putLong(4 * MIB)
                 .array();
-        attack(120, "\"code\":8,", client -> client.webSocket("/v3/watch").reading().bytes(frame));
+        attack(
+                120,
+                "\"code\":8,",
+                client -> client.webSocket("/v3/watch").reading().bytes(frame));
     }
 
     @Test
@@ -139,7 +147,8 @@ class RequestFloodTest {
 
     @Test
     void open_requests_with_many_query_parameters() throws Exception {
-        String query = IntStream.range(0, 1000).mapToObj(i -> Integer.toString(i, 36)).collect(Collectors.joining("&"));
+        String query =
+                IntStream.range(0, 1000).mapToObj(i -> Integer.toString(i, 36)).collect(Collectors.joining("&"));
         Http2Headers headers = Attacker.request("POST", "/v3/watch?" + query);
         attack(8, "", client -> open(client.reading().http2(), headers, 1500));
     }
@@ -175,6 +184,34 @@ class RequestFloodTest {
                         .data(request, 0);
             }
         });
+    }
+
+    @Test
+    void parsed_transactions_that_wait_behind_unread_responses() throws Exception {
+        ByteString key = ByteString.copyFromUtf8("k");
+        var _ = fresh.api().withToken(token).put(key, ByteString.copyFrom(new byte[900_000]));
+        RangeRequest range = RangeRequest.newBuilder().setKey(key).build();
+        TxnRequest.Builder compares = TxnRequest.newBuilder()
+                .addAllCompare(
+                        Collections.nCopies(64, Compare.newBuilder().setKey(key).build()));
+        RequestOp nested = RequestOp.newBuilder().setRequestTxn(compares).build();
+        byte[] txn = gzip(TxnRequest.newBuilder()
+                .addAllSuccess(Collections.nCopies(64, nested))
+                .addAllFailure(Collections.nCopies(64, nested))
+                .build());
+        attack(2, "", client -> {
+            client.reading().http2();
+            for (int i = 0; i < 60; i++) {
+                client.headers(compressed("/etcdserverpb.KV/Range"), 0).data(gzip(range), END_STREAM);
+            }
+            for (int i = 0; i < 500; i++) {
+                client.headers(compressed("/etcdserverpb.KV/Txn"), 0).data(txn, END_STREAM);
+            }
+        });
+    }
+
+    private Http2Headers compressed(String path) {
+        return grpc(path).set("grpc-encoding", "gzip").set("token", token);
     }
 
     @Test
@@ -238,7 +275,8 @@ class RequestFloodTest {
         try (Attacker attacker = new Attacker(fresh.server().clientPort())) {
             attacker.run(connections, script);
             Await.until("the attacker gets " + expectedResponse, TIMEOUT, () -> {
-                assertThat(ServerHttp.get(fresh.server(), "/version").statusCode()).isEqualTo(200);
+                assertThat(ServerHttp.get(fresh.server(), "/version").statusCode())
+                        .isEqualTo(200);
                 return attacker.received(expectedResponse);
             });
             newClientsAreServed();
