@@ -56,6 +56,7 @@
     <assertj.version>3.27.7</assertj.version>
     <archunit.version>1.5.1</archunit.version>
     <jetcd.version>0.8.6</jetcd.version>
+    <jazzer.version>0.30.0</jazzer.version>
 
     <!-- Checks -->
     <errorprone.version>2.52.0</errorprone.version>
@@ -207,6 +208,11 @@
         <groupId>io.etcd</groupId>
         <artifactId>jetcd-core</artifactId>
         <version>${jetcd.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.code-intelligence</groupId>
+        <artifactId>jazzer</artifactId>
+        <version>${jazzer.version}</version>
       </dependency>
     </dependencies>
   </dependencyManagement>

@@ -1,0 +1,111 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fuzz;
+
+import com.google.common.primitives.Bytes;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.netty.handler.codec.http2.DefaultHttp2Headers;
+import io.netty.handler.codec.http2.DefaultHttp2HeadersEncoder;
+import io.netty.handler.codec.http2.Http2Exception;
+import io.netty.handler.codec.http2.Http2Flags;
+import io.netty.handler.codec.http2.Http2FrameTypes;
+import io.netty.handler.codec.http2.Http2Headers;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.zip.GZIPOutputStream;
+
+/** Encodes the client's side of an HTTP/2 connection, without waiting for anything from the server. */
+final class Http2Frames {
+    static final int END_STREAM = Http2Flags.END_STREAM;
+
+    private static final int HEADER_BYTES = 9;
+    private static final int MAX_FRAME_BYTES = 16 << 10;
+
+    /** Opens the client's windows fully, and acknowledges the server's settings. */
+    static final byte[] PREFACE = Bytes.concat(
+            Template.text("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
+            frame(Http2FrameTypes.SETTINGS, 0, 0, new byte[] {0, 4, 0x7f, 0, 0, 0}),
+            frame(Http2FrameTypes.SETTINGS, Http2Flags.ACK, 0, new byte[0]),
+            frame(Http2FrameTypes.WINDOW_UPDATE, 0, 0, new byte[] {0x7f, 0, 0, 0}));
+
+    private Http2Frames() {}
+
+    static byte[] frame(int type, int flags, int stream, byte[] payload) {
+        return ByteBuffer.allocate(HEADER_BYTES + payload.length)
+                .putInt(payload.length << 8 | type)
+                .put((byte) flags)
+                .putInt(stream)
+                .put(payload)
+                .array();
+    }
+
+    /** The HEADERS frame of a POST; {@code more} has names and values in turn. */
+    static byte[] headers(int stream, String path, String contentType, String... more) {
+        Http2Headers headers = new DefaultHttp2Headers()
+                .method("POST")
+                .scheme("http")
+                .authority("localhost")
+                .path(path)
+                .add("content-type", contentType);
+        for (int i = 0; i < more.length; i += 2) {
+            headers.add(more[i], more[i + 1]);
+        }
+        ByteBuf block = Unpooled.buffer();
+        try (var encoder = new DefaultHttp2HeadersEncoder((_, _) -> true)) { // independent of the dynamic table
+            encoder.encodeHeaders(stream, headers, block);
+        } catch (Http2Exception e) {
+            throw new IllegalArgumentException(e);
+        }
+        return frame(Http2FrameTypes.HEADERS, Http2Flags.END_HEADERS, stream, ByteBufUtil.getBytes(block));
+    }
+
+    /** DATA frames; the last one has the flags. */
+    static byte[] data(int stream, int flags, byte[] bytes) {
+        var out = new ByteArrayOutputStream();
+        int start = 0;
+        do {
+            int end = Math.min(bytes.length, start + MAX_FRAME_BYTES);
+            byte[] payload = Arrays.copyOfRange(bytes, start, end);
+            out.writeBytes(frame(Http2FrameTypes.DATA, end == bytes.length ? flags : 0, stream, payload));
+            start = end;
+        } while (start < bytes.length);
+        return out.toByteArray();
+    }
+
+    /** A message behind gRPC's prefix. */
+    static byte[] grpcMessage(boolean gzip, byte[] message) {
+        byte[] body = gzip ? gzip(message) : message;
+        return Bytes.concat(grpcPrefix(gzip, body.length), body);
+    }
+
+    static byte[] grpcPrefix(boolean gzip, int length) {
+        return ByteBuffer.allocate(5).put((byte) (gzip ? 1 : 0)).putInt(length).array();
+    }
+
+    private static byte[] gzip(byte[] bytes) {
+        var out = new ByteArrayOutputStream();
+        try (var gzip = new GZIPOutputStream(out)) {
+            gzip.write(bytes);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return out.toByteArray();
+    }
+
+    /** The number of HEADERS frames in what may be a sequence of frames. */
+    static int countRequests(byte[] frames) {
+        int requests = 0;
+        ByteBuffer in = ByteBuffer.wrap(frames);
+        for (int at = 0; at + HEADER_BYTES <= frames.length; at += HEADER_BYTES + (in.getInt(at) >>> 8)) {
+            requests += frames[at + 3] == Http2FrameTypes.HEADERS ? 1 : 0;
+        }
+        return requests;
+    }
+}

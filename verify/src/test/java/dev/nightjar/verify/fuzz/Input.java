@@ -1,0 +1,44 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fuzz;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import com.google.common.primitives.Bytes;
+import java.util.Arrays;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/**
+ * How all targets read an input: two bytes that select what is sent, then the payload.
+ *
+ * @param mode how the payload is framed
+ * @param selector the method or the type of message
+ */
+record Input(int mode, int selector, byte[] payload) {
+    private static final int HEADER_BYTES = 2;
+
+    static Input parse(byte[] bytes) {
+        byte[] padded = Arrays.copyOf(bytes, Math.max(HEADER_BYTES, bytes.length));
+        return new Input(padded[0] & 0xff, padded[1] & 0xff, Arrays.copyOfRange(padded, HEADER_BYTES, padded.length));
+    }
+
+    static byte[] of(Enum<?> mode, int selector, byte[] payload) {
+        return Bytes.concat(new byte[] {(byte) mode.ordinal(), (byte) selector}, payload);
+    }
+
+    <T> T mode(T[] modes) {
+        return modes[mode % modes.length];
+    }
+
+    <T> T select(List<T> choices) {
+        return choices.get(selector % choices.size());
+    }
+
+    /** How often the payload contains a text. */
+    int count(String text) {
+        return new String(payload, ISO_8859_1).split(Pattern.quote(text), -1).length - 1;
+    }
+}

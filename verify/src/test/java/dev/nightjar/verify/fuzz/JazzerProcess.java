@@ -1,0 +1,140 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fuzz;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.code_intelligence.jazzer.Jazzer;
+import dev.nightjar.verify.driver.Commands;
+import dev.nightjar.verify.driver.ToolCache;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** Runs Jazzer on one target in a JVM of its own, with its files under {@code target/fuzz/<target>}. */
+final class JazzerProcess {
+    /** Longer inputs add little, as a {@link Template} can stand for large ones. */
+    private static final int MAX_INPUT_BYTES = 4096;
+
+    /** Wall time after which an input counts as a hang. {@link CostOracle} is what finds slow ones. */
+    private static final int HANG_SECONDS = 120;
+
+    private static final Pattern FINDING = Pattern.compile("Test unit written to (\\S+)");
+
+    /** The decoders. Coverage of timers and background work would only mislead the fuzzer. */
+    private static final List<String> INSTRUMENTED = List.of(
+            "dev.nightjar.wire.**",
+            "dev.nightjar.api.**",
+            "dev.nightjar.server.gateway.**",
+            "dev.nightjar.server.http.**",
+            "dev.nightjar.server.peer.**",
+            "dev.nightjar.server.rpc.**",
+            "dev.nightjar.core.apply.**",
+            "dev.nightjar.consensus.jraft.**",
+            "com.alipay.sofa.jraft.rpc.**",
+            "com.alipay.sofa.jraft.core.NodeImpl",
+            "com.google.gson.stream.**",
+            "com.google.protobuf.CodedInputStream",
+            "com.google.protobuf.CodedInputStream$ArrayDecoder",
+            "io.netty.handler.codec.**",
+            PlantedTarget.class.getName());
+
+    private final String target;
+    private final Path directory;
+
+    JazzerProcess(String target) {
+        this.target = target;
+        this.directory = ToolCache.module().resolve("target").resolve("fuzz").resolve(target);
+    }
+
+    /**
+     * Fuzzes, starting from the target's seeds.
+     *
+     * @param length libFuzzer's option for when to stop
+     * @param limit wall time for the process
+     * @return Jazzer's output
+     * @throws AssertionError on a finding
+     */
+    String fuzz(long seed, String length, Duration limit) throws IOException {
+        Path corpus = Files.createDirectories(directory.resolve("corpus"));
+        try (Stream<Path> files = Files.list(corpus)) {
+            for (Path file : files.toList()) {
+                Files.delete(file);
+            }
+        }
+        List<byte[]> seeds = FuzzTarget.named(target).seeds();
+        for (int i = 0; i < seeds.size(); i++) {
+            assertThat(seeds.get(i).length).isLessThanOrEqualTo(MAX_INPUT_BYTES);
+            Files.write(corpus.resolve("seed-" + i), seeds.get(i));
+        }
+        return run(limit, "-seed=" + seed, length, corpus.toString());
+    }
+
+    /** Runs one input; throws {@link AssertionError} if it is a finding. */
+    void replay(Path input) throws IOException {
+        Files.createDirectories(directory);
+        run(Duration.ofSeconds(2 * HANG_SECONDS), input.toAbsolutePath().toString());
+    }
+
+    private String run(Duration limit, String... arguments) throws IOException {
+        List<String> command = new ArrayList<>(List.of(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "@" + ToolCache.module().resolve("../dist/tree/lib/common.options"),
+                "-Xmx1g",
+                "-Xmn128m",
+                "-XX:+UseSerialGC",
+                "-XX:TieredStopAtLevel=1",
+                "-XX:+EnableDynamicAgentLoading",
+                "-XX:-OmitStackTraceInFastThrow",
+                "-Dio.netty.allocator.type=unpooled",
+                "-Dio.netty.leakDetection.level=disabled",
+                "-Djdk.net.hosts.file=/dev/null", // host names made up by the fuzzer are not looked up
+                "-D" + FuzzDriver.TARGET_PROPERTY + "=" + target,
+                "-cp",
+                System.getProperty("java.class.path"),
+                Jazzer.class.getName(),
+                "--target_class=" + FuzzDriver.class.getName(),
+                "--instrumentation_includes=" + String.join(":", INSTRUMENTED),
+                "--trace=cov", // tracing comparisons would dominate the CPU time of large inputs
+                "--custom_hooks=" + DirectMemoryHook.class.getName(),
+                "--custom_hook_includes=" + DirectMemoryHook.CALLERS,
+                "--reproducer_path=" + directory,
+                "-artifact_prefix=" + directory + "/",
+                "-max_len=" + MAX_INPUT_BYTES,
+                "-timeout=" + HANG_SECONDS,
+                "-entropic_scale_per_exec_time=1",
+                "-reload=0"));
+        command.addAll(List.of(arguments));
+        Commands.Result result = Commands.attempt(ToolCache.module(), limit, command, Map.of());
+        String output = result.output() + result.errors();
+        Path log = Files.writeString(directory.resolve("jazzer.log"), output);
+        if (result.exitCode() != 0) {
+            throw new AssertionError(describeFailure(result, log));
+        }
+        return output;
+    }
+
+    private String describeFailure(Commands.Result result, Path log) throws IOException {
+        String errors = result.errors();
+        int start = errors.indexOf("== Java Exception");
+        String report = "Jazzer exited with %d; its output is in %s%n%s"
+                .formatted(result.exitCode(), log, errors.substring(start < 0 ? Math.max(0, errors.length() - 4000) : start));
+        Matcher finding = FINDING.matcher(errors);
+        if (!finding.find()) {
+            return report;
+        }
+        Path input = Path.of(finding.group(1));
+        return "%s%ninput: %s%nin base64: %s%nreplay: JAVA_HOME=$(bash config/find-jdk) ./mvnw -pl verify -am test -Dsurefire.failIfNoSpecifiedTests=false -Dtest=FuzzTest#%s -D%s=%s"
+                .formatted(report, input, Base64.getEncoder().encodeToString(Files.readAllBytes(input)), target, FuzzTest.REPLAY_PROPERTY, input);
+    }
+}

@@ -1,0 +1,279 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fuzz;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.alipay.sofa.jraft.entity.EnumOutter.EntryType;
+import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
+import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.GetFileRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
+import com.google.common.primitives.Bytes;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.Descriptor;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Message;
+import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.api.etcdserverpb.DowngradeRequest;
+import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.apply.AuthChange;
+import dev.nightjar.core.apply.CommandCodec;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.EntryOrigin;
+import dev.nightjar.core.apply.LeaseCommand;
+import dev.nightjar.core.apply.LeaseRenewals;
+import dev.nightjar.core.apply.MemberChange;
+import dev.nightjar.core.auth.Caller;
+import dev.nightjar.server.peer.PeerLane;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.zip.CRC32C;
+
+/**
+ * The peer port: its frames, Raft and snapshot messages, forwarded proposals, queries and HTTP endpoints. The target
+ * supplies what the fuzzer cannot guess: the IDs in the headers, checksums, and the leader's term.
+ */
+final class PeerTarget implements FuzzTarget {
+    private static final long SENDER = 2;
+    private static final String SENDER_IN_RAFT = "m2:1";
+
+    /** No mutation can outbid it, which would make the server ignore all later inputs. */
+    private static final long TERM = Long.MAX_VALUE;
+
+    /** The port accepts far more; this is enough to show the cost of a byte. */
+    private static final int MAX_MESSAGE_BYTES = 4 << 20;
+
+    private static final int APPEND_ENTRIES = 1;
+    private static final int REQUEST_VOTE = 3;
+    private static final int TIMEOUT_NOW = 5;
+    private static final int READ_INDEX = 7;
+    private static final int INSTALL_SNAPSHOT = 9;
+    private static final int GET_FILE = 11;
+
+    private enum Mode {
+        /** The payload is the {@link Template} of a Raft message; the selector is its type. */
+        RAFT,
+        /** The payload is the template of the body of a forwarded command; the selector is its type. */
+        COMMAND,
+        /** The payload is a forwarded log entry. */
+        ENTRY,
+        /** The payload is the content of a call's DATA frames; the selector is the lane. */
+        STREAM,
+        /** The payload is the sender's URLs, which it puts in a header. */
+        URLS,
+        /** The payload is all that the connection carries. */
+        CONNECTION
+    }
+
+    private final FuzzedServer leader = new FuzzedServer();
+
+    /** Gets the Raft messages, which depose it. It may stop: a member trusts the entries that its leader commits. */
+    private final FuzzedServer follower = new FuzzedServer();
+
+    @Override
+    public List<byte[]> seeds() {
+        List<byte[]> seeds = new ArrayList<>();
+        addRaftSeeds(seeds);
+        addCommandSeeds(seeds);
+        byte[] put = valid(PutRequest.getDescriptor());
+        seeds.add(Input.of(Mode.ENTRY, 0, entry(CommandType.PUT.number(), put)));
+        ByteBuffer withCaller = ByteBuffer.allocate(256);
+        CommandCodec.putEntryHeader(withCaller, new EntryOrigin(SENDER, 1), 2);
+        CommandCodec.putCommand(withCaller, CommandType.PUT, new Caller("user", 1), put);
+        CommandCodec.putCommand(withCaller, CommandType.PUT, Caller.ANONYMOUS, put);
+        seeds.add(Input.of(Mode.ENTRY, 0, Arrays.copyOf(withCaller.array(), withCaller.position())));
+        for (byte topic = 1; topic <= 4; topic++) {
+            byte[] query = ByteBuffer.allocate(25).put(topic).array();
+            seeds.add(Input.of(Mode.STREAM, PeerLane.QUERIES.ordinal(), message(query)));
+        }
+        seeds.add(Input.of(Mode.STREAM, PeerLane.LOG.ordinal(), Http2Frames.grpcPrefix(false, 150 << 20)));
+        seeds.add(Input.of(Mode.URLS, 0, Template.text("http://127.0.0.1:1,https://[::1]:2,unix://a:3")));
+        String host = " HTTP/1.1\r\nHost: localhost\r\n";
+        String pages = "GET /members" + host + "\r\nGET /version" + host + "\r\nGET /members/hashkv" + host
+                + "Content-Length: 14\r\n\r\n{\"revision\":1}";
+        seeds.add(Input.of(Mode.CONNECTION, 0, Template.text(pages)));
+        return seeds;
+    }
+
+    private static void addRaftSeeds(List<byte[]> seeds) {
+        byte[] entry = entry(CommandType.PUT.number(), valid(PutRequest.getDescriptor()));
+        EntryMeta data = EntryMeta.newBuilder()
+                .setTerm(TERM)
+                .setType(EntryType.ENTRY_TYPE_DATA)
+                .setDataLen(entry.length)
+                .build();
+        EntryMeta members = EntryMeta.newBuilder()
+                .setTerm(TERM)
+                .setType(EntryType.ENTRY_TYPE_CONFIGURATION)
+                .addPeers(SENDER_IN_RAFT)
+                .addLearners("m3:1")
+                .build();
+        byte[] heartbeat = raft(AppendEntriesRequest.newBuilder());
+        var append = AppendEntriesRequest.newBuilder().setData(ByteString.copyFrom(entry));
+        var snapshot = SnapshotMeta.newBuilder().setLastIncludedIndex(100).setLastIncludedTerm(1);
+        List.of(
+                        Map.entry(APPEND_ENTRIES, heartbeat),
+                        Map.entry(APPEND_ENTRIES, raft(append.clone().addEntries(data).addEntries(members))),
+                        Map.entry(APPEND_ENTRIES, raft(append.clone().addEntries(data.toBuilder().setDataLen(100 << 20)))),
+                        Map.entry(APPEND_ENTRIES, Bytes.concat(heartbeat, Samples.unknownGroups(13))),
+                        Map.entry(APPEND_ENTRIES, Bytes.concat(heartbeat, Template.repeat(19, Template.field(7, new byte[] {8, 1, 16, 1})))),
+                        Map.entry(REQUEST_VOTE, raft(RequestVoteRequest.newBuilder())),
+                        Map.entry(REQUEST_VOTE, raft(RequestVoteRequest.newBuilder().setPreVote(true))),
+                        Map.entry(TIMEOUT_NOW, raft(TimeoutNowRequest.newBuilder().setTerm(1))),
+                        Map.entry(READ_INDEX, raft(ReadIndexRequest.newBuilder().addEntries(ByteString.EMPTY))),
+                        Map.entry(READ_INDEX, Bytes.concat(raft(ReadIndexRequest.newBuilder()), Template.repeat(20, Template.field(3, new byte[1])))),
+                        Map.entry(INSTALL_SNAPSHOT, raft(InstallSnapshotRequest.newBuilder()
+                                .setMeta(snapshot.addPeers(SENDER_IN_RAFT))
+                                .setUri("remote://" + SENDER_IN_RAFT + "/1"))),
+                        Map.entry(GET_FILE, raft(GetFileRequest.newBuilder().setCount(Integer.MAX_VALUE))))
+                .forEach(seed -> seeds.add(Input.of(Mode.RAFT, seed.getKey(), seed.getValue())));
+    }
+
+    /** Completes a Raft message: the sender, the term, and defaults for its other required fields. */
+    private static byte[] raft(Message.Builder message) {
+        for (FieldDescriptor field : message.getDescriptorForType().getFields()) {
+            if (field.isRequired() && !message.hasField(field)) {
+                message.setField(
+                        field,
+                        switch (field.getName()) {
+                            case "server_id" -> SENDER_IN_RAFT;
+                            case "term" -> TERM;
+                            default -> field.getDefaultValue();
+                        });
+            }
+        }
+        return message.build().toByteArray();
+    }
+
+    private static void addCommandSeeds(List<byte[]> seeds) {
+        for (CommandType type : CommandType.values()) {
+            Member member = Member.newBuilder().setID(3).addPeerURLs("http://127.0.0.1:1").build();
+            byte[] body = switch (type) {
+                case PUT -> valid(PutRequest.getDescriptor());
+                case DELETE_RANGE -> valid(DeleteRangeRequest.getDescriptor());
+                case TXN -> valid(TxnRequest.getDescriptor());
+                case COMPACTION -> valid(CompactionRequest.getDescriptor());
+                case MEMBER_SET -> member.toByteArray();
+                case ALARM -> valid(AlarmRequest.getDescriptor());
+                case LEASE_GRANT, LEASE_EXPIRE, LEASE_CLOCK -> new LeaseCommand(1, 60, 1).encode();
+                case LEASE_REVOKE -> valid(LeaseRevokeRequest.getDescriptor());
+                case LEASE_RENEW -> new LeaseRenewals(new long[] {1, 2}, 1).encode();
+                case AUTH -> AuthChange.USER_ADD.encode(valid(AuthUserAddRequest.getDescriptor()));
+                case DOWNGRADE -> valid(DowngradeRequest.getDescriptor());
+                case MEMBER_CHANGE -> new MemberChange(MemberChange.Kind.UPDATE, member, 1).encode();
+                case CLUSTER_VERSION -> Template.text("3.7");
+            };
+            seeds.add(Input.of(Mode.COMMAND, type.number(), body));
+        }
+        for (var costly : Samples.costlyMessages()) {
+            if (costly.getKey().equals("Txn")) {
+                seeds.add(Input.of(Mode.COMMAND, CommandType.TXN.number(), costly.getValue()));
+            }
+        }
+    }
+
+    private static byte[] valid(Descriptor type) {
+        return Samples.valid(type).toByteArray();
+    }
+
+    @Override
+    public void checkValidRequest() throws IOException {
+        propose(entry(CommandType.PUT.number(), valid(PutRequest.getDescriptor())));
+        byte[] hash = Template.text("GET /members/hashkv HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}");
+        assertThat(leader.sendAsPeer(hash).start()).contains("\"revision\":2");
+        sendRaft(APPEND_ENTRIES, raft(AppendEntriesRequest.newBuilder()));
+        assertThat(follower.leadingTerm()).as("the term that a deposed leader leads").isZero();
+    }
+
+    @Override
+    public void prepare(boolean reset) throws Exception {
+        leader.prepare(reset);
+        follower.prepare(reset);
+    }
+
+    @Override
+    public Traffic run(byte[] bytes) throws IOException {
+        Input input = Input.parse(bytes);
+        Mode mode = input.mode(Mode.values());
+        byte[] payload = mode == Mode.RAFT || mode == Mode.COMMAND
+                ? Template.expand(input.payload(), MAX_MESSAGE_BYTES)
+                : input.payload();
+        FuzzedServer.Response response = switch (mode) {
+            case RAFT -> sendRaft(input.selector(), payload);
+            case COMMAND -> propose(entry(input.selector(), payload));
+            case ENTRY -> propose(payload);
+            case STREAM -> call(leader, input.select(List.of(PeerLane.values())), "", payload);
+            case URLS -> call(leader, PeerLane.CONTROL, new String(payload, ISO_8859_1), new byte[0]);
+            case CONNECTION -> leader.sendAsPeer(payload);
+        };
+        leader.requireRunning();
+        return new Traffic(payload.length + response.bytes(), 1);
+    }
+
+    private FuzzedServer.Response sendRaft(int type, byte[] protobuf) throws IOException {
+        byte[] checked = Bytes.concat(new byte[] {(byte) type}, protobuf);
+        var checksum = new CRC32C();
+        checksum.update(checked);
+        byte[] head = ByteBuffer.allocate(Integer.BYTES).putInt((int) checksum.getValue()).array();
+        PeerLane lane = type == APPEND_ENTRIES ? PeerLane.LOG : type < INSTALL_SNAPSHOT ? PeerLane.CONTROL : PeerLane.FILES;
+        return call(follower, lane, "", message(Bytes.concat(head, checked)));
+    }
+
+    private FuzzedServer.Response propose(byte[] entry) throws IOException {
+        byte[] term = ByteBuffer.allocate(Long.BYTES).putLong(leader.leadingTerm()).array();
+        return call(leader, PeerLane.WRITES, "", message(Bytes.concat(term, entry)));
+    }
+
+    /** A log entry with one command. */
+    private static byte[] entry(int type, byte[] body) {
+        var entry = ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.COMMAND_HEADER_BYTES + body.length);
+        CommandCodec.putEntryHeader(entry, new EntryOrigin(SENDER, 1), 1);
+        return entry.put((byte) type).putInt(body.length).put(body).array();
+    }
+
+    /** A request behind gRPC's prefix and its number. */
+    private static byte[] message(byte[] request) {
+        return Http2Frames.grpcMessage(false, Bytes.concat(new byte[] {0, 0, 0, 0, 0, 0, 0, 1}, request));
+    }
+
+    private static FuzzedServer.Response call(FuzzedServer server, PeerLane lane, String urls, byte[] messages)
+            throws IOException {
+        String method = lane.name().charAt(0) + lane.name().substring(1).toLowerCase(Locale.ROOT);
+        byte[] headers = Http2Frames.headers(
+                1,
+                "/nightjar.Peer/" + method,
+                "application/grpc",
+                "nightjar-protocol", "1",
+                "nightjar-cluster", Long.toHexString(server.identity().clusterId()),
+                "nightjar-to", server.identity().memberId().toString(),
+                "nightjar-from", new MemberId(SENDER).toString(),
+                "nightjar-peer-urls", urls);
+        return server.sendAsPeer(Bytes.concat(Http2Frames.PREFACE, headers, Http2Frames.data(1, 0, messages)));
+    }
+
+    @Override
+    public void close() {
+        leader.close();
+        follower.close();
+    }
+}

@@ -1,0 +1,55 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fuzz;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.verify.driver.Seeds;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The fuzzer, as {@link FuzzTest} runs it, finds faults that are known to be there. */
+@EnabledOnOs(OS.LINUX)
+class PlantedFaultTest {
+    private static final Logger LOG = LoggerFactory.getLogger(PlantedFaultTest.class);
+
+    @ParameterizedTest
+    @CsvSource({
+        "HEAP, allocated \\d{8} bytes",
+        "DIRECT_MEMORY, allocated \\d{8} bytes",
+        "CPU, used \\d+ ms of CPU time",
+        "EXCEPTION, logged: connection broke"
+    })
+    void a_planted_fault_is_found(PlantedTarget.Fault fault, String report) {
+        assertThat(find(fault)).containsPattern(report);
+    }
+
+    @Test
+    void a_finding_can_be_replayed() {
+        Matcher file = Pattern.compile(FuzzTest.REPLAY_PROPERTY + "=(\\S+)").matcher(find(PlantedTarget.Fault.HEAP));
+        assertThat(file.find()).isTrue();
+        assertThatThrownBy(() -> new JazzerProcess("HEAP").replay(Path.of(file.group(1))))
+                .hasMessageContaining("allocated");
+    }
+
+    private static String find(PlantedTarget.Fault fault) {
+        long seed = Seeds.seed();
+        LOG.info("looking for the {} fault with -D{}={}", fault, Seeds.PROPERTY, seed);
+        return assertThatThrownBy(() -> new JazzerProcess(fault.name()).fuzz(seed, "-runs=5000", Duration.ofMinutes(4)))
+                .isInstanceOf(AssertionError.class)
+                .actual()
+                .toString();
+    }
+}
