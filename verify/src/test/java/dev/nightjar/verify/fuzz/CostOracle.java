@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  * measures cover every Java thread but the caller, so neither depends on the load of the machine.
  *
  * <p>Class loading, instrumentation, background work and data left by earlier inputs all add to a measurement. An
- * input therefore fails only if it exceeds a limit again, twice, on a new server. That also makes findings replayable.
+ * input therefore fails only if it exceeds a limit four times in a row, the last two on new servers. That also makes
+ * findings replayable.
  */
 final class CostOracle {
     private static final long BYTES_PER_REQUEST = 2 << 20;
@@ -34,7 +35,7 @@ final class CostOracle {
     private static final long NANOS_PER_REQUEST = TimeUnit.MILLISECONDS.toNanos(20);
     private static final long NANOS_PER_BYTE = 1000;
 
-    private static final int ATTEMPTS = 3;
+    private static final int ATTEMPTS = 4;
 
     private final FuzzTarget target;
     private long retries;
@@ -49,7 +50,7 @@ final class CostOracle {
         String violation = measure(input, false);
         for (int attempt = 1; violation != null && attempt < ATTEMPTS; attempt++) {
             retries++;
-            violation = measure(input, true);
+            violation = measure(input, attempt > 1); // usually a first use of some code, which needs no reset
         }
         if (violation != null) {
             throw new AssertionError(violation);

@@ -37,7 +37,7 @@ class FuzzTest {
 
     @Test
     void grpc() throws IOException {
-        fuzz("grpc", "dev.nightjar.api.etcdserverpb.TxnRequest");
+        fuzz("grpc", "io.netty.handler.codec.http2.DefaultHttp2FrameReader");
     }
 
     @Test

@@ -31,17 +31,18 @@ final class JazzerProcess {
 
     private static final Pattern FINDING = Pattern.compile("Test unit written to (\\S+)");
 
-    /** The decoders. Coverage of timers and background work would only mislead the fuzzer. */
+    /**
+     * The decoders and their callers. Coverage of background work would mislead the fuzzer, and instrumenting the
+     * generated message classes would double the start-up time.
+     */
     private static final List<String> INSTRUMENTED = List.of(
             "dev.nightjar.wire.**",
-            "dev.nightjar.api.**",
             "dev.nightjar.server.gateway.**",
             "dev.nightjar.server.http.**",
             "dev.nightjar.server.peer.**",
             "dev.nightjar.server.rpc.**",
             "dev.nightjar.core.apply.**",
             "dev.nightjar.consensus.jraft.**",
-            "com.alipay.sofa.jraft.rpc.**",
             "com.alipay.sofa.jraft.core.NodeImpl",
             "com.google.gson.stream.**",
             "com.google.protobuf.CodedInputStream",
