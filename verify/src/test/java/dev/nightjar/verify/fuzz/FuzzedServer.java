@@ -46,8 +46,8 @@ final class FuzzedServer {
 
     private static final long MAX_BYTES = 64 << 20;
 
-    /** Enough of a response for {@link FuzzTarget#checkValidRequest}. */
-    private static final int KEPT_RESPONSE_BYTES = 4096;
+    /** So much fits into any socket buffer, and is kept for {@link Response#require}. */
+    private static final int SHORT_RESPONSE_BYTES = 4096;
 
     private final ByteBuffer readBuffer = ByteBuffer.allocateDirect(64 << 10);
     private @Nullable Instance instance;
@@ -58,7 +58,13 @@ final class FuzzedServer {
     private record Instance(Nightjar server, Path directory, Identity identity, AtomicBoolean hasPeers) {}
 
     /** @param start the first bytes, one character each */
-    record Response(long bytes, String start) {}
+    record Response(long bytes, String start) {
+        void require(String text) {
+            if (!start.contains(text)) {
+                throw new AssertionError("expected " + text + " in the response " + start);
+            }
+        }
+    }
 
     /** Makes sure that a usable server runs; a new one if {@code reset} is set. */
     void prepare(boolean reset) throws IOException, ConfigException, StartFailure, UnusableFilesException {
@@ -161,9 +167,10 @@ final class FuzzedServer {
         return new Response(response.bytes, response.start.toString());
     }
 
-    /** Reads and writes what is possible without waiting; returns whether that was anything. */
+    /** Reads and writes what is possible without waiting; returns whether that may have given the server work. */
     private boolean transfer(SocketChannel socket, ByteBuffer unsent, ResponseSink response) {
-        long before = response.bytes + unsent.position();
+        long read = response.bytes;
+        int written = unsent.position();
         try {
             while (socket.read(readBuffer.clear()) > 0) {
                 response.add(readBuffer.flip());
@@ -172,7 +179,7 @@ final class FuzzedServer {
         } catch (IOException e) {
             return false; // the server may close a connection at any point of a malformed request
         }
-        return response.bytes + unsent.position() > before;
+        return unsent.position() > written || response.bytes - read > SHORT_RESPONSE_BYTES;
     }
 
     private static final class ResponseSink {
@@ -181,7 +188,7 @@ final class FuzzedServer {
 
         void add(ByteBuffer chunk) {
             bytes += chunk.remaining();
-            if (start.length() < KEPT_RESPONSE_BYTES) {
+            if (start.length() < SHORT_RESPONSE_BYTES) {
                 start.append(ISO_8859_1.decode(chunk));
             }
         }

@@ -4,8 +4,6 @@
  */
 package dev.nightjar.verify.fuzz;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import com.google.common.primitives.Bytes;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import io.netty.handler.codec.http2.Http2FrameTypes;
@@ -71,7 +69,7 @@ final class GrpcTarget implements FuzzTarget {
         MethodDescriptor put = Samples.method("Put");
         byte[] request = call(put, Http2Frames.grpcMessage(true, Samples.valid(put.getInputType()).toByteArray()));
         server.sendAsClient(request);
-        assertThat(server.sendAsClient(request).start()).as("the previous value").contains("value");
+        server.sendAsClient(request).require("value"); // the previous one
     }
 
     @Override

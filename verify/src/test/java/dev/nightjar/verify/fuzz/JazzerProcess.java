@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Runs Jazzer on one target in a JVM of its own, with its files under {@code target/fuzz/<target>}. */
@@ -49,6 +50,10 @@ final class JazzerProcess {
             "com.google.protobuf.CodedInputStream$ArrayDecoder",
             "io.netty.handler.codec.**",
             PlantedTarget.class.getName());
+
+    /** Large libraries of other tests. Jazzer reads every class on its class path, twice, before it starts. */
+    private static final Pattern UNUSED_JARS = Pattern.compile(
+            ".*/(archunit|assertj|bc|byte-buddy|grpc-core|jackson|jetcd|junit-platform|picocli|vertx)[^/]*\\.jar");
 
     private final String target;
     private final Path directory;
@@ -96,13 +101,14 @@ final class JazzerProcess {
                 "-XX:+UseSerialGC",
                 "-XX:TieredStopAtLevel=1",
                 "-XX:+EnableDynamicAgentLoading",
+                "-Djdk.attach.allowAttachSelf=true",
                 "-XX:-OmitStackTraceInFastThrow",
                 "-Dio.netty.allocator.type=unpooled",
                 "-Dio.netty.leakDetection.level=disabled",
                 "-Djdk.net.hosts.file=/dev/null", // host names made up by the fuzzer are not looked up
                 "-D" + FuzzDriver.TARGET_PROPERTY + "=" + target,
                 "-cp",
-                System.getProperty("java.class.path"),
+                classPath(),
                 Jazzer.class.getName(),
                 "--target_class=" + FuzzDriver.class.getName(),
                 "--instrumentation_includes=" + String.join(":", INSTRUMENTED),
@@ -123,6 +129,12 @@ final class JazzerProcess {
             throw new AssertionError(describeFailure(result, log));
         }
         return output;
+    }
+
+    private static String classPath() {
+        return Stream.of(System.getProperty("java.class.path").split(":", -1))
+                .filter(entry -> !UNUSED_JARS.matcher(entry).matches())
+                .collect(Collectors.joining(":"));
     }
 
     private String describeFailure(Commands.Result result, Path log) throws IOException {

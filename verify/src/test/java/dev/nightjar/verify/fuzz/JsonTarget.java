@@ -4,8 +4,6 @@
  */
 package dev.nightjar.verify.fuzz;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import com.google.common.primitives.Bytes;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -46,7 +44,7 @@ final class JsonTarget implements FuzzTarget {
     @Override
     public void checkValidRequest() throws IOException {
         byte[] request = post("/v3/kv/put", JsonSamples.valid("/v3/kv/put"));
-        assertThat(server.sendAsClient(request).start()).contains("\"revision\":\"2\"");
+        server.sendAsClient(request).require("\"revision\":\"2\"");
     }
 
     @Override

@@ -9,16 +9,27 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import com.sun.management.ThreadMXBean;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
-/** Observes all threads of this process except the caller. Linux only. */
+/** Observes all threads of this process except the caller, which is always the same. Linux only. */
 final class OtherThreads {
     private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
-    private static final long POLL_NANOS = 50_000;
+    private static final long MIN_POLL_NANOS = 50_000;
+    private static final long MAX_POLL_NANOS = 2_000_000;
+
+    /** Covers the ID, name and state at the start of a thread's stat file. */
+    private static final int STAT_BYTES = 40;
+
+    private static final List<FileChannel> STAT_FILES = new ArrayList<>();
+    private static long startedThreads;
 
     private OtherThreads() {}
 
@@ -42,28 +53,56 @@ final class OtherThreads {
      * loop as runnable, and a thread that waits for a CPU after a wake-up as waiting.
      */
     static void awaitIdle() throws IOException {
+        long nanos = cpuNanos();
         long before;
         do {
-            LockSupport.parkNanos(POLL_NANOS);
-            before = cpuNanos();
-        } while (anyRunnable() || cpuNanos() != before);
+            before = nanos;
+            for (FileChannel stat : statFiles()) {
+                for (long delay = MIN_POLL_NANOS; isRunnable(stat); delay = Math.min(2 * delay, MAX_POLL_NANOS)) {
+                    LockSupport.parkNanos(delay);
+                }
+            }
+            nanos = cpuNanos();
+        } while (nanos != before);
     }
 
-    private static boolean anyRunnable() throws IOException {
-        Path self = Files.readSymbolicLink(Path.of("/proc/thread-self")).getFileName();
-        try (Stream<Path> tasks = Files.list(Path.of("/proc/self/task"))) {
-            return tasks.filter(task -> !task.endsWith(self)).anyMatch(OtherThreads::isRunnable);
+    /** Opening them for each poll would cost more than most inputs do. */
+    private static List<FileChannel> statFiles() throws IOException {
+        long started = THREADS.getTotalStartedThreadCount();
+        if (started != startedThreads) {
+            startedThreads = started;
+            for (FileChannel stat : STAT_FILES) {
+                stat.close();
+            }
+            STAT_FILES.clear();
+            Path self = Files.readSymbolicLink(Path.of("/proc/thread-self")).getFileName();
+            try (Stream<Path> tasks = Files.list(Path.of("/proc/self/task"))) {
+                tasks.filter(task -> !task.endsWith(self)).forEach(OtherThreads::openStatFile);
+            }
         }
+        return STAT_FILES;
     }
 
-    private static boolean isRunnable(Path task) {
-        String stat;
+    private static void openStatFile(Path task) {
         try {
-            stat = Files.readString(task.resolve("stat"), ISO_8859_1);
+            if (!Files.readString(task.resolve("comm"), ISO_8859_1).contains("Compiler")) {
+                STAT_FILES.add(FileChannel.open(task.resolve("stat")));
+            }
         } catch (IOException e) {
-            return true; // the thread is exiting, and the next pass will not list it
+            startedThreads = 0; // the thread has exited; list them again
         }
-        char state = stat.charAt(stat.lastIndexOf(')') + 2);
-        return (state == 'R' || state == 'D') && !stat.contains("CompilerThre");
+    }
+
+    private static boolean isRunnable(FileChannel stat) {
+        ByteBuffer start = ByteBuffer.allocate(STAT_BYTES);
+        try {
+            stat.read(start, 0);
+        } catch (IOException e) {
+            startedThreads = 0; // as above
+            return false;
+        }
+        String text = new String(start.array(), ISO_8859_1);
+        char state = text.charAt(text.lastIndexOf(')') + 2);
+        return state == 'R' || state == 'D';
     }
 }

@@ -5,7 +5,6 @@
 package dev.nightjar.verify.fuzz;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static org.assertj.core.api.Assertions.assertThat;
 
 import com.alipay.sofa.jraft.entity.EnumOutter.EntryType;
 import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
@@ -62,6 +61,9 @@ final class PeerTarget implements FuzzTarget {
 
     /** The port accepts far more; this is enough to show the cost of a byte. */
     private static final int MAX_MESSAGE_BYTES = 4 << 20;
+
+    /** The member that admits a transaction limits its size, by its own settings; the leader relies on that. */
+    private static final int MAX_COMMAND_BYTES = 32 << 10;
 
     private static final int APPEND_ENTRIES = 1;
     private static final int REQUEST_VOTE = 3;
@@ -200,9 +202,11 @@ final class PeerTarget implements FuzzTarget {
     public void checkValidRequest() throws IOException {
         propose(entry(CommandType.PUT.number(), valid(PutRequest.getDescriptor())));
         byte[] hash = Template.text("GET /members/hashkv HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}");
-        assertThat(leader.sendAsPeer(hash).start()).contains("\"revision\":2");
+        leader.sendAsPeer(hash).require("\"revision\":2");
         sendRaft(APPEND_ENTRIES, raft(AppendEntriesRequest.newBuilder()));
-        assertThat(follower.leadingTerm()).as("the term that a deposed leader leads").isZero();
+        if (follower.leadingTerm() != 0) {
+            throw new AssertionError("a heartbeat of a later term was ignored");
+        }
     }
 
     @Override
@@ -215,9 +219,11 @@ final class PeerTarget implements FuzzTarget {
     public Traffic run(byte[] bytes) throws IOException {
         Input input = Input.parse(bytes);
         Mode mode = input.mode(Mode.values());
-        byte[] payload = mode == Mode.RAFT || mode == Mode.COMMAND
-                ? Template.expand(input.payload(), MAX_MESSAGE_BYTES)
-                : input.payload();
+        byte[] payload = switch (mode) {
+            case RAFT -> Template.expand(input.payload(), MAX_MESSAGE_BYTES);
+            case COMMAND -> Template.expand(input.payload(), MAX_COMMAND_BYTES);
+            default -> input.payload();
+        };
         FuzzedServer.Response response = switch (mode) {
             case RAFT -> sendRaft(input.selector(), payload);
             case COMMAND -> propose(entry(input.selector(), payload));

@@ -27,7 +27,6 @@ class PlantedFaultTest {
 
     @ParameterizedTest
     @CsvSource({
-        "HEAP, allocated \\d{8} bytes",
         "DIRECT_MEMORY, allocated \\d{8} bytes",
         "CPU, used \\d+ ms of CPU time",
         "EXCEPTION, logged: connection broke"
@@ -37,7 +36,7 @@ class PlantedFaultTest {
     }
 
     @Test
-    void a_finding_can_be_replayed() {
+    void a_planted_heap_allocation_is_found_and_can_be_replayed() {
         Matcher file = Pattern.compile(FuzzTest.REPLAY_PROPERTY + "=(\\S+)").matcher(find(PlantedTarget.Fault.HEAP));
         assertThat(file.find()).isTrue();
         assertThatThrownBy(() -> new JazzerProcess("HEAP").replay(Path.of(file.group(1))))

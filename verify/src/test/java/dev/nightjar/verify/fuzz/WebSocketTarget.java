@@ -4,8 +4,6 @@
  */
 package dev.nightjar.verify.fuzz;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import com.google.common.primitives.Bytes;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
@@ -60,7 +58,7 @@ final class WebSocketTarget implements FuzzTarget {
     @Override
     public void checkValidRequest() throws IOException {
         byte[] create = frame(FIN | TEXT, JsonSamples.valid(WATCH));
-        assertThat(server.sendAsClient(handshake(WATCH, ""), create).start()).contains("\"created\":true");
+        server.sendAsClient(handshake(WATCH, ""), create).require("\"created\":true");
     }
 
     @Override
