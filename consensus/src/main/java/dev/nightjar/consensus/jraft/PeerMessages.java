@@ -4,6 +4,7 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ErrorResponse;
@@ -128,7 +129,24 @@ final class PeerMessages {
         if (message.remaining() > UNCHECKED_BYTES) {
             PeerMessageLimits.check(example.getDescriptorForType(), toInput(message));
         }
-        return DiscardUnknownFieldsParser.wrap(example.getParserForType()).parseFrom(toInput(message));
+        Message decoded =
+                DiscardUnknownFieldsParser.wrap(example.getParserForType()).parseFrom(toInput(message));
+        if (decoded instanceof AppendEntriesRequest request) {
+            checkEntryLengths(request);
+        }
+        return decoded;
+    }
+
+    /** JRaft allocates the length that an entry declares before it looks at the data. */
+    private static void checkEntryLengths(AppendEntriesRequest request) throws InvalidProtocolBufferException {
+        long remaining = request.getData().size();
+        for (EntryMeta entry : request.getEntriesList()) {
+            if (entry.getDataLen() < 0 || entry.getDataLen() > remaining) {
+                throw new InvalidProtocolBufferException(
+                        "an entry declares " + entry.getDataLen() + " bytes, but " + remaining + " remain");
+            }
+            remaining -= entry.getDataLen();
+        }
     }
 
     /** What a message holds of entries or files stays in its buffer, which nobody changes any more. */

@@ -84,7 +84,7 @@ class PeerMessagesTest {
         EntryMeta entry = EntryMeta.newBuilder()
                 .setTerm(1)
                 .setType(EntryType.ENTRY_TYPE_DATA)
-                .setDataLen(1)
+                .setDataLen(0)
                 .setChecksum(1)
                 .build();
         AppendEntriesRequest full = APPEND.toBuilder()
@@ -131,6 +131,25 @@ class PeerMessagesTest {
         CRC32C crc = new CRC32C();
         crc.update(longer.slice(4, longer.remaining() - 4));
         return longer.putInt(0, (int) crc.getValue());
+    }
+
+    @Test
+    void entries_may_not_declare_more_data_than_the_message_has() throws Exception {
+        assertThat(PeerMessages.decode(withEntryLengths(4, 0, 6))).isInstanceOf(AppendEntriesRequest.class);
+        long[][] invalid = {{11}, {4, 7}, {Integer.MAX_VALUE}, {1L << 32}, {-1 << 30, 1 << 30}, {1, Long.MAX_VALUE}};
+        for (long[] lengths : invalid) {
+            assertThatThrownBy(() -> PeerMessages.decode(withEntryLengths(lengths)))
+                    .isInstanceOf(InvalidProtocolBufferException.class);
+        }
+    }
+
+    /** A message with 10 bytes of data. */
+    private static ByteBuffer withEntryLengths(long... lengths) {
+        var request = APPEND.toBuilder().setData(ByteString.copyFrom(new byte[10]));
+        for (long length : lengths) {
+            request.addEntriesBuilder().setTerm(3).setType(EntryType.ENTRY_TYPE_DATA).setDataLen(length);
+        }
+        return PeerMessages.encode(request.build());
     }
 
     @Test
