@@ -122,7 +122,7 @@ public final class CommandCodec {
 
     /**
      * Sees that this version can read an entry that another member has made, and leaves its position as it is. Once in
-     * the log, one that cannot be read stops every member for good. Bodies are not looked into.
+     * the log, one that cannot be read stops every member for good.
      *
      * @throws IllegalStateException if it cannot be read
      */
@@ -131,7 +131,7 @@ public final class CommandCodec {
         try {
             int count = takeEntryHeader(in);
             for (int i = 0; i < count; i++) {
-                skipCommand(in);
+                CommandChecks.check(takeCommand(in));
             }
             if (count < 1 || in.hasRemaining()) {
                 throw new IllegalStateException("an entry that is longer than its " + count + " commands");
@@ -139,20 +139,5 @@ public final class CommandCodec {
         } catch (BufferUnderflowException e) {
             throw new IllegalStateException("an entry that ends too early", e);
         }
-    }
-
-    private static void skipCommand(ByteBuffer in) {
-        int first = in.get() & 0xff;
-        var _ = CommandType.of(first & ~HAS_CALLER);
-        if ((first & HAS_CALLER) != 0) {
-            var _ = in.getLong();
-            skipBytes(in);
-        }
-        skipBytes(in);
-    }
-
-    private static void skipBytes(ByteBuffer in) {
-        int length = takeLength(in);
-        in.position(in.position() + length);
     }
 }

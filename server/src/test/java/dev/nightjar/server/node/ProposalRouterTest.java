@@ -27,6 +27,9 @@ import org.junit.jupiter.api.Test;
 
 /** Three members with a {@link LogModel} in place of an engine, and a network that loses what it likes. */
 final class ProposalRouterTest {
+    /** A PutRequest of three bytes, with the key "k". */
+    private static final byte[] PUT = {0x0a, 1, 'k'};
+
     private static final int SEEDS = 1000;
     private static final int STEPS = 400;
     private static final Duration TIMEOUT = Duration.ofSeconds(7);
@@ -60,7 +63,7 @@ final class ProposalRouterTest {
         }
 
         void write() {
-            batcher.submit(PendingWrite.of(CommandType.PUT, new byte[1], loop, outcomes::add));
+            batcher.submit(PendingWrite.of(CommandType.PUT, PUT, loop, outcomes::add));
             loop.run();
         }
 
@@ -274,11 +277,10 @@ final class ProposalRouterTest {
 
     /** An entry of member 2 with one put. */
     private static ByteBuffer entry() {
-        byte[] body = new byte[3];
-        ByteBuffer entry =
-                ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.bytes(Caller.ANONYMOUS, body));
+                ByteBuffer entry =
+                ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.bytes(Caller.ANONYMOUS, PUT));
         CommandCodec.putEntryHeader(entry, new EntryOrigin(2, 1), 1);
-        CommandCodec.putCommand(entry, CommandType.PUT, Caller.ANONYMOUS, body);
+        CommandCodec.putCommand(entry, CommandType.PUT, Caller.ANONYMOUS, PUT);
         return entry.flip();
     }
 

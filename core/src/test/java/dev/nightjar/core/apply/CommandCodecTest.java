@@ -1,0 +1,82 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.apply;
+
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.params.provider.Arguments.arguments;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.api.etcdserverpb.RequestOp;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.core.auth.Caller;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** An entry that a peer forwards is rejected if applying it would stop the members. */
+class CommandCodecTest {
+    private static final ByteString KEY = ByteString.copyFromUtf8("k");
+    private static final PutRequest PUT = PutRequest.newBuilder().setKey(KEY).build();
+    private static final RequestOp PUT_OP = RequestOp.newBuilder().setRequestPut(PUT).build();
+
+    private static ByteBuffer entry(CommandType type, byte[] body) {
+        ByteBuffer entry =
+                ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.bytes(Caller.ANONYMOUS, body));
+        CommandCodec.putEntryHeader(entry, new EntryOrigin(2, 1), 1);
+        CommandCodec.putCommand(entry, type, Caller.ANONYMOUS, body);
+        return entry.flip();
+    }
+
+    private static byte[] txn(RequestOp... ops) {
+        return TxnRequest.newBuilder().addAllSuccess(List.of(ops)).build().toByteArray();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void a_valid_command_is_accepted(CommandType type) {
+        byte[] body = switch (type) {
+            case PUT -> PUT.toByteArray();
+            case DELETE_RANGE -> DeleteRangeRequest.newBuilder().setKey(KEY).build().toByteArray();
+            case TXN -> txn(PUT_OP);
+            case COMPACTION, MEMBER_SET, ALARM, LEASE_REVOKE, DOWNGRADE -> new byte[0];
+            case LEASE_GRANT, LEASE_EXPIRE, LEASE_CLOCK -> new LeaseCommand(1, 60, 0).encode();
+            case LEASE_RENEW -> new LeaseRenewals(new long[] {1}, 0).encode();
+            case AUTH -> AuthChange.LOGIN.encode(new Login("", "user").encode());
+            case MEMBER_CHANGE -> new MemberChange(MemberChange.Kind.ADD, Member.getDefaultInstance(), 1).encode();
+            case CLUSTER_VERSION -> "3.7".getBytes(StandardCharsets.US_ASCII);
+        };
+        assertThatCode(() -> CommandCodec.check(entry(type, body))).doesNotThrowAnyException();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void a_body_that_cannot_be_decoded_is_rejected(CommandType type) {
+        an_invalid_command_is_rejected(type, new byte[] {(byte) 0xff});
+    }
+
+    static Stream<Arguments> invalidCommands() {
+        return Stream.of(
+                arguments(CommandType.PUT, new byte[0]),
+                arguments(CommandType.TXN, txn(RequestOp.getDefaultInstance())),
+                arguments(CommandType.TXN, txn(PUT_OP, PUT_OP)),
+                arguments(CommandType.AUTH, AuthChange.LOGIN.encode(new byte[] {'u'})),
+                arguments(CommandType.AUTH, AuthChange.USER_ADD.encode(new byte[] {(byte) 0xff})));
+    }
+
+    @ParameterizedTest
+    @MethodSource("invalidCommands")
+    void an_invalid_command_is_rejected(CommandType type, byte[] body) {
+        assertThatThrownBy(() -> CommandCodec.check(entry(type, body))).isInstanceOf(IllegalStateException.class);
+    }
+}
