@@ -48,7 +48,7 @@ final class Http2Frames {
 
     /** The HEADERS frame of a POST; {@code more} has names and values in turn. */
     static byte[] headers(int stream, String path, String contentType, String... more) {
-        Http2Headers headers = new DefaultHttp2Headers()
+        Http2Headers headers = new DefaultHttp2Headers(false)
                 .method("POST")
                 .scheme("http")
                 .authority("localhost")
