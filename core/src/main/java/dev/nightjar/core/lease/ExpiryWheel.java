@@ -87,7 +87,9 @@ final class ExpiryWheel {
      */
     synchronized boolean takeExpired(long nowMillis, int most, List<Lease> expired) {
         int looks = MOST_LOOKS;
-        while (next * SLOT_MILLIS <= nowMillis) {
+        long last = Math.floorDiv(nowMillis, SLOT_MILLIS);
+        next = Math.max(next, last - SLOTS + 1); // one rotation visits every lease, however far the clock has jumped
+        while (next <= last) {
             Lease end = slots[(int) (next % SLOTS)];
             for (Lease lease = end.next; lease != null && lease != end; lease = end.next) {
                 if (expired.size() >= most) {

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 class ExpiryWheelTest {
     private static final long MINUTE = 60_000;
@@ -69,6 +70,16 @@ class ExpiryWheelTest {
             assertThat(expired(now)).isEmpty();
         }
         assertThat(expired(3000 * wheelSeconds + ExpiryWheel.SLOT_MILLIS)).containsExactly(1L);
+    }
+
+    @Test
+    @Timeout(value = 20, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void a_jump_of_the_clock_takes_one_rotation_at_most() {
+        long laterSeconds = 1L << 50;
+        var _ = lease(1, 2);
+        var _ = lease(2, laterSeconds + 60);
+        assertThat(expired(laterSeconds * 1000)).containsExactly(1L);
+        assertThat(expired(Long.MAX_VALUE)).containsExactly(2L);
     }
 
     @Test
