@@ -53,7 +53,7 @@ final class JazzerProcess {
 
     /** Large libraries of other tests. Jazzer reads every class on its class path, twice, before it starts. */
     private static final Pattern UNUSED_JARS = Pattern.compile(
-            ".*/(archunit|assertj|bc|byte-buddy|grpc-core|jackson|jetcd|junit-platform|picocli|vertx)[^/]*\\.jar");
+            ".*/(archunit|assertj|bcpkix|bcprov|bcutil|byte-buddy|grpc-core|jackson|jetcd|junit-platform|picocli|vertx)[^/]*\\.jar");
 
     private final String target;
     private final Path directory;
