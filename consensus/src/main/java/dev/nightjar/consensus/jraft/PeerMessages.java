@@ -151,8 +151,7 @@ final class PeerMessages {
 
     /** What a message holds of entries or files stays in its buffer, which nobody changes any more. */
     private static CodedInputStream toInput(ByteBuffer message) {
-        CodedInputStream input =
-                UnsafeByteOperations.unsafeWrap(message).newCodedInput();
+        CodedInputStream input = UnsafeByteOperations.unsafeWrap(message).newCodedInput();
         input.enableAliasing(true);
         return input;
     }

@@ -147,7 +147,10 @@ class PeerMessagesTest {
     private static ByteBuffer withEntryLengths(long... lengths) {
         var request = APPEND.toBuilder().setData(ByteString.copyFrom(new byte[10]));
         for (long length : lengths) {
-            request.addEntriesBuilder().setTerm(3).setType(EntryType.ENTRY_TYPE_DATA).setDataLen(length);
+            request.addEntriesBuilder()
+                    .setTerm(3)
+                    .setType(EntryType.ENTRY_TYPE_DATA)
+                    .setDataLen(length);
         }
         return PeerMessages.encode(request.build());
     }

@@ -28,7 +28,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 class CommandCodecTest {
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
     private static final PutRequest PUT = PutRequest.newBuilder().setKey(KEY).build();
-    private static final RequestOp PUT_OP = RequestOp.newBuilder().setRequestPut(PUT).build();
+    private static final RequestOp PUT_OP =
+            RequestOp.newBuilder().setRequestPut(PUT).build();
 
     private static ByteBuffer entry(CommandType type, byte[] body) {
         ByteBuffer entry =
@@ -47,7 +48,8 @@ class CommandCodecTest {
     void a_valid_command_is_accepted(CommandType type) {
         byte[] body = switch (type) {
             case PUT -> PUT.toByteArray();
-            case DELETE_RANGE -> DeleteRangeRequest.newBuilder().setKey(KEY).build().toByteArray();
+            case DELETE_RANGE ->
+                DeleteRangeRequest.newBuilder().setKey(KEY).build().toByteArray();
             case TXN -> txn(PUT_OP);
             case COMPACTION, MEMBER_SET, ALARM, LEASE_REVOKE, DOWNGRADE -> new byte[0];
             case LEASE_GRANT, LEASE_EXPIRE, LEASE_CLOCK -> new LeaseCommand(1, 60, 0).encode();

@@ -277,7 +277,7 @@ final class ProposalRouterTest {
 
     /** An entry of member 2 with one put. */
     private static ByteBuffer entry() {
-                ByteBuffer entry =
+        ByteBuffer entry =
                 ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.bytes(Caller.ANONYMOUS, PUT));
         CommandCodec.putEntryHeader(entry, new EntryOrigin(2, 1), 1);
         CommandCodec.putCommand(entry, CommandType.PUT, Caller.ANONYMOUS, PUT);

@@ -80,7 +80,8 @@ final class ErrorRecorder extends AppenderBase<ILoggingEvent> {
     protected void append(ILoggingEvent event) {
         Throwable thrown = event.getThrowableProxy() instanceof ThrowableProxy proxy ? proxy.getThrowable() : null;
         if (event.getLevel().equals(Level.ERROR) || BUGS.stream().anyMatch(bug -> isCausedBy(thrown, bug))) {
-            failures.add(new Failure("logged: " + event.getFormattedMessage(), thrown, isCausedBy(thrown, Error.class)));
+            failures.add(
+                    new Failure("logged: " + event.getFormattedMessage(), thrown, isCausedBy(thrown, Error.class)));
         }
     }
 

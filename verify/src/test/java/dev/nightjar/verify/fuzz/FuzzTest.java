@@ -71,7 +71,8 @@ class FuzzTest {
                 .filter(line -> line.matches("#\\d+\\s+(INITED|DONE) .*|.* oracle: .*"))
                 .forEach(LOG::info);
 
-        assertThat(output.lines().filter(line -> line.contains("Failed to instrument"))).isEmpty();
+        assertThat(output.lines().filter(line -> line.contains("Failed to instrument")))
+                .isEmpty();
         assertThat(output.lines().anyMatch(line -> line.contains("Instrumented " + decoder + " ")))
                 .as("%s was loaded and instrumented", decoder)
                 .isTrue();

@@ -69,7 +69,7 @@ final class FuzzedServer {
     /** Makes sure that a usable server runs; a new one if {@code reset} is set. */
     void prepare(boolean reset) throws IOException, ConfigException, StartFailure, UnusableFilesException {
         Instance current = instance;
-        if (reset && connections > 0
+        if ((reset && connections > 0)
                 || current == null
                 || current.hasPeers().get()
                 || current.server().stopped().isDone()

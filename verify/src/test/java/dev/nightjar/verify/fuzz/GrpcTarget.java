@@ -32,7 +32,8 @@ final class GrpcTarget implements FuzzTarget {
     public List<byte[]> seeds() {
         List<byte[]> seeds = new ArrayList<>();
         for (MethodDescriptor method : Samples.METHODS) {
-            seeds.add(seed(Mode.MESSAGE, method, Samples.valid(method.getInputType()).toByteArray()));
+            seeds.add(seed(
+                    Mode.MESSAGE, method, Samples.valid(method.getInputType()).toByteArray()));
         }
         for (var costly : Samples.costlyMessages()) {
             seeds.add(seed(Mode.GZIP_MESSAGE, Samples.method(costly.getKey()), costly.getValue()));
@@ -43,20 +44,27 @@ final class GrpcTarget implements FuzzTarget {
         seeds.add(seed(Mode.STREAM, watch, messages));
         seeds.add(seed(Mode.STREAM, watch, Http2Frames.grpcPrefix(false, Samples.MAX_MESSAGE_BYTES)));
         seeds.add(seed(Mode.STREAM, watch, Http2Frames.grpcPrefix(true, Integer.MAX_VALUE)));
-        seeds.add(seed(Mode.FRAMES, watch, Bytes.concat(
-                Http2Frames.headers(1, Samples.path(watch), GRPC, "grpc-encoding", "gzip", "grpc-timeout", "5S"),
-                Http2Frames.data(1, 0, messages),
-                Http2Frames.frame(Http2FrameTypes.PING, 0, 0, new byte[8]),
-                Http2Frames.frame(Http2FrameTypes.PRIORITY, 0, 1, new byte[5]),
-                Http2Frames.frame(Http2FrameTypes.SETTINGS, 0, 0, new byte[] {0, 4, 0, 0, 0, 1}),
-                Http2Frames.frame(Http2FrameTypes.WINDOW_UPDATE, 0, 1, new byte[] {0, 0, 0, 9}),
-                Http2Frames.frame(Http2FrameTypes.RST_STREAM, 0, 1, new byte[4]),
-                Http2Frames.frame(Http2FrameTypes.GO_AWAY, 0, 0, new byte[8]))));
-        seeds.add(seed(Mode.FRAMES, watch, Bytes.concat(
-                Http2Frames.headers(1, "/grpc.health.v1.Health/Check", GRPC, "token", "a.1", "x-bin", "AAEC"),
-                Http2Frames.headers(3, "/v3/kv/range", "application/json"),
-                Http2Frames.data(3, Http2Frames.END_STREAM, JsonSamples.valid("/v3/kv/range")),
-                Http2Frames.data(1, Http2Frames.END_STREAM, Http2Frames.grpcMessage(false, new byte[0])))));
+        seeds.add(seed(
+                Mode.FRAMES,
+                watch,
+                Bytes.concat(
+                        Http2Frames.headers(
+                                1, Samples.path(watch), GRPC, "grpc-encoding", "gzip", "grpc-timeout", "5S"),
+                        Http2Frames.data(1, 0, messages),
+                        Http2Frames.frame(Http2FrameTypes.PING, 0, 0, new byte[8]),
+                        Http2Frames.frame(Http2FrameTypes.PRIORITY, 0, 1, new byte[5]),
+                        Http2Frames.frame(Http2FrameTypes.SETTINGS, 0, 0, new byte[] {0, 4, 0, 0, 0, 1}),
+                        Http2Frames.frame(Http2FrameTypes.WINDOW_UPDATE, 0, 1, new byte[] {0, 0, 0, 9}),
+                        Http2Frames.frame(Http2FrameTypes.RST_STREAM, 0, 1, new byte[4]),
+                        Http2Frames.frame(Http2FrameTypes.GO_AWAY, 0, 0, new byte[8]))));
+        seeds.add(seed(
+                Mode.FRAMES,
+                watch,
+                Bytes.concat(
+                        Http2Frames.headers(1, "/grpc.health.v1.Health/Check", GRPC, "token", "a.1", "x-bin", "AAEC"),
+                        Http2Frames.headers(3, "/v3/kv/range", "application/json"),
+                        Http2Frames.data(3, Http2Frames.END_STREAM, JsonSamples.valid("/v3/kv/range")),
+                        Http2Frames.data(1, Http2Frames.END_STREAM, Http2Frames.grpcMessage(false, new byte[0])))));
         return seeds;
     }
 
@@ -67,7 +75,9 @@ final class GrpcTarget implements FuzzTarget {
     @Override
     public void checkValidRequest() throws IOException {
         MethodDescriptor put = Samples.method("Put");
-        byte[] request = call(put, Http2Frames.grpcMessage(true, Samples.valid(put.getInputType()).toByteArray()));
+        byte[] request = call(
+                put,
+                Http2Frames.grpcMessage(true, Samples.valid(put.getInputType()).toByteArray()));
         server.sendAsClient(request);
         server.sendAsClient(request).require("value"); // the previous one
     }
@@ -87,11 +97,13 @@ final class GrpcTarget implements FuzzTarget {
             byte[] request = call(method, Http2Frames.grpcMessage(mode == Mode.GZIP_MESSAGE, message));
             return new Traffic(message.length + server.sendAsClient(request).bytes(), 1);
         }
-        byte[] request =
-                mode == Mode.STREAM ? call(method, input.payload()) : Bytes.concat(Http2Frames.PREFACE, input.payload());
+        byte[] request = mode == Mode.STREAM
+                ? call(method, input.payload())
+                : Bytes.concat(Http2Frames.PREFACE, input.payload());
         int requests = 1 + (mode == Mode.FRAMES ? Http2Frames.countRequests(input.payload()) : 0);
         long maxInflatedBytes = (long) input.count("\u001f\u008b") * Samples.MAX_MESSAGE_BYTES;
-        return new Traffic(request.length + maxInflatedBytes + server.sendAsClient(request).bytes(), requests);
+        return new Traffic(
+                request.length + maxInflatedBytes + server.sendAsClient(request).bytes(), requests);
     }
 
     private static byte[] call(MethodDescriptor method, byte[] messages) {

@@ -141,13 +141,22 @@ final class JazzerProcess {
         String errors = result.errors();
         int start = errors.indexOf("== Java Exception");
         String report = "Jazzer exited with %d; its output is in %s%n%s"
-                .formatted(result.exitCode(), log, errors.substring(start < 0 ? Math.max(0, errors.length() - 4000) : start));
+                .formatted(
+                        result.exitCode(),
+                        log,
+                        errors.substring(start < 0 ? Math.max(0, errors.length() - 4000) : start));
         Matcher finding = FINDING.matcher(errors);
         if (!finding.find()) {
             return report;
         }
         Path input = Path.of(finding.group(1));
         return "%s%ninput: %s%nin base64: %s%nreplay: JAVA_HOME=$(bash config/find-jdk) ./mvnw -pl verify -am test -Dsurefire.failIfNoSpecifiedTests=false -Dtest=FuzzTest#%s -D%s=%s"
-                .formatted(report, input, Base64.getEncoder().encodeToString(Files.readAllBytes(input)), target, FuzzTest.REPLAY_PROPERTY, input);
+                .formatted(
+                        report,
+                        input,
+                        Base64.getEncoder().encodeToString(Files.readAllBytes(input)),
+                        target,
+                        FuzzTest.REPLAY_PROPERTY,
+                        input);
     }
 }

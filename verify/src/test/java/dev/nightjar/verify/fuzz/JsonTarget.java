@@ -32,7 +32,8 @@ final class JsonTarget implements FuzzTarget {
                         "GET /metrics?name[]=go_goroutines" + host + "Accept-Encoding: gzip\r\n\r\n",
                         "GET http://localhost/debug/vars HTTP/1.0\r\nConnection: keep-alive\r\n\r\n",
                         "OPTIONS /v3/kv/put" + host + "Origin: http://a\r\n\r\n",
-                        range + "Transfer-Encoding: chunked\r\n\r\n7;a=b\r\n{\"key\":\r\n7\r\n\"aw==\"}\r\n0\r\nA: b\r\n\r\n",
+                        range
+                                + "Transfer-Encoding: chunked\r\n\r\n7;a=b\r\n{\"key\":\r\n7\r\n\"aw==\"}\r\n0\r\nA: b\r\n\r\n",
                         range + "Expect: 100-continue\r\nGrpc-Timeout: 5S\r\nGrpc-Metadata-Hasleader: true\r\n"
                                 + "Authorization: a.1\r\nContent-Length: 14\r\n\r\n{\"key\":\"aw==\"}",
                         range + "Content-Length: 2000000000\r\n\r\n{",

@@ -40,8 +40,9 @@ final class OtherThreads {
     /** CPU time of the live Java threads; the compiler and the garbage collector are not among them. */
     static long cpuNanos() {
         long self = Thread.currentThread().threadId();
-        long[] others =
-                Arrays.stream(THREADS.getAllThreadIds()).filter(id -> id != self).toArray();
+        long[] others = Arrays.stream(THREADS.getAllThreadIds())
+                .filter(id -> id != self)
+                .toArray();
         return Arrays.stream(THREADS.getThreadCpuTime(others))
                 .filter(nanos -> nanos > 0)
                 .sum();

@@ -135,18 +135,34 @@ final class PeerTarget implements FuzzTarget {
         var snapshot = SnapshotMeta.newBuilder().setLastIncludedIndex(100).setLastIncludedTerm(1);
         List.of(
                         Map.entry(APPEND_ENTRIES, heartbeat),
-                        Map.entry(APPEND_ENTRIES, raft(append.clone().addEntries(data).addEntries(members))),
-                        Map.entry(APPEND_ENTRIES, raft(append.clone().addEntries(data.toBuilder().setDataLen(100 << 20)))),
+                        Map.entry(
+                                APPEND_ENTRIES,
+                                raft(append.clone().addEntries(data).addEntries(members))),
+                        Map.entry(
+                                APPEND_ENTRIES,
+                                raft(append.clone().addEntries(data.toBuilder().setDataLen(100 << 20)))),
                         Map.entry(APPEND_ENTRIES, Bytes.concat(heartbeat, Samples.unknownGroups(13))),
-                        Map.entry(APPEND_ENTRIES, Bytes.concat(heartbeat, Template.repeat(19, Template.field(7, new byte[] {8, 1, 16, 1})))),
+                        Map.entry(
+                                APPEND_ENTRIES,
+                                Bytes.concat(heartbeat, Template.repeat(19, Template.field(7, new byte[] {8, 1, 16, 1
+                                })))),
                         Map.entry(REQUEST_VOTE, raft(RequestVoteRequest.newBuilder())),
-                        Map.entry(REQUEST_VOTE, raft(RequestVoteRequest.newBuilder().setPreVote(true))),
-                        Map.entry(TIMEOUT_NOW, raft(TimeoutNowRequest.newBuilder().setTerm(1))),
+                        Map.entry(
+                                REQUEST_VOTE,
+                                raft(RequestVoteRequest.newBuilder().setPreVote(true))),
+                        Map.entry(
+                                TIMEOUT_NOW, raft(TimeoutNowRequest.newBuilder().setTerm(1))),
                         Map.entry(READ_INDEX, raft(ReadIndexRequest.newBuilder().addEntries(ByteString.EMPTY))),
-                        Map.entry(READ_INDEX, Bytes.concat(raft(ReadIndexRequest.newBuilder()), Template.repeat(20, Template.field(3, new byte[1])))),
-                        Map.entry(INSTALL_SNAPSHOT, raft(InstallSnapshotRequest.newBuilder()
-                                .setMeta(snapshot.addPeers(SENDER_IN_RAFT))
-                                .setUri("remote://" + SENDER_IN_RAFT + "/1"))),
+                        Map.entry(
+                                READ_INDEX,
+                                Bytes.concat(
+                                        raft(ReadIndexRequest.newBuilder()),
+                                        Template.repeat(20, Template.field(3, new byte[1])))),
+                        Map.entry(
+                                INSTALL_SNAPSHOT,
+                                raft(InstallSnapshotRequest.newBuilder()
+                                        .setMeta(snapshot.addPeers(SENDER_IN_RAFT))
+                                        .setUri("remote://" + SENDER_IN_RAFT + "/1"))),
                         Map.entry(GET_FILE, raft(GetFileRequest.newBuilder().setCount(Integer.MAX_VALUE))))
                 .forEach(seed -> seeds.add(Input.of(Mode.RAFT, seed.getKey(), seed.getValue())));
     }
@@ -169,7 +185,10 @@ final class PeerTarget implements FuzzTarget {
 
     private static void addCommandSeeds(List<byte[]> seeds) {
         for (CommandType type : CommandType.values()) {
-            Member member = Member.newBuilder().setID(3).addPeerURLs("http://127.0.0.1:1").build();
+            Member member = Member.newBuilder()
+                    .setID(3)
+                    .addPeerURLs("http://127.0.0.1:1")
+                    .build();
             byte[] body = switch (type) {
                 case PUT -> valid(PutRequest.getDescriptor());
                 case DELETE_RANGE -> valid(DeleteRangeRequest.getDescriptor());
@@ -240,19 +259,24 @@ final class PeerTarget implements FuzzTarget {
         byte[] checked = Bytes.concat(new byte[] {(byte) type}, protobuf);
         var checksum = new CRC32C();
         checksum.update(checked);
-        byte[] head = ByteBuffer.allocate(Integer.BYTES).putInt((int) checksum.getValue()).array();
-        PeerLane lane = type == APPEND_ENTRIES ? PeerLane.LOG : type < INSTALL_SNAPSHOT ? PeerLane.CONTROL : PeerLane.FILES;
+        byte[] head = ByteBuffer.allocate(Integer.BYTES)
+                .putInt((int) checksum.getValue())
+                .array();
+        PeerLane lane =
+                type == APPEND_ENTRIES ? PeerLane.LOG : type < INSTALL_SNAPSHOT ? PeerLane.CONTROL : PeerLane.FILES;
         return call(follower, lane, "", message(Bytes.concat(head, checked)));
     }
 
     private FuzzedServer.Response propose(byte[] entry) throws IOException {
-        byte[] term = ByteBuffer.allocate(Long.BYTES).putLong(leader.leadingTerm()).array();
+        byte[] term =
+                ByteBuffer.allocate(Long.BYTES).putLong(leader.leadingTerm()).array();
         return call(leader, PeerLane.WRITES, "", message(Bytes.concat(term, entry)));
     }
 
     /** A log entry with one command. */
     private static byte[] entry(int type, byte[] body) {
-        var entry = ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.COMMAND_HEADER_BYTES + body.length);
+        var entry =
+                ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.COMMAND_HEADER_BYTES + body.length);
         CommandCodec.putEntryHeader(entry, new EntryOrigin(SENDER, 1), 1);
         return entry.put((byte) type).putInt(body.length).put(body).array();
     }
@@ -269,11 +293,16 @@ final class PeerTarget implements FuzzTarget {
                 1,
                 "/nightjar.Peer/" + method,
                 "application/grpc",
-                "nightjar-protocol", "1",
-                "nightjar-cluster", Long.toHexString(server.identity().clusterId()),
-                "nightjar-to", server.identity().memberId().toString(),
-                "nightjar-from", new MemberId(SENDER).toString(),
-                "nightjar-peer-urls", urls);
+                "nightjar-protocol",
+                "1",
+                "nightjar-cluster",
+                Long.toHexString(server.identity().clusterId()),
+                "nightjar-to",
+                server.identity().memberId().toString(),
+                "nightjar-from",
+                new MemberId(SENDER).toString(),
+                "nightjar-peer-urls",
+                urls);
         return server.sendAsPeer(Bytes.concat(Http2Frames.PREFACE, headers, Http2Frames.data(1, 0, messages)));
     }
 

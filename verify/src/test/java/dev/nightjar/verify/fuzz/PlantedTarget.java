@@ -60,7 +60,8 @@ final class PlantedTarget implements FuzzTarget {
         }
         switch (fault) {
             case HEAP -> ByteBufAllocator.DEFAULT.heapBuffer(LARGE_BYTES).release();
-            case DIRECT_MEMORY -> ByteBufAllocator.DEFAULT.directBuffer(LARGE_BYTES).release();
+            case DIRECT_MEMORY ->
+                ByteBufAllocator.DEFAULT.directBuffer(LARGE_BYTES).release();
             case CPU -> {
                 var threads = ManagementFactory.getThreadMXBean();
                 long end = threads.getCurrentThreadCpuTime() + SLOW_NANOS;

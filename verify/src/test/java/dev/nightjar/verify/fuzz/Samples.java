@@ -154,7 +154,8 @@ final class Samples {
         Map<String, MethodDescriptor> byPath = new LinkedHashMap<>();
         try {
             String document = Files.readString(ToolCache.module().resolve("../docs/reference/openapi.json"));
-            JsonObject paths = JsonParser.parseString(document).getAsJsonObject().getAsJsonObject("paths");
+            JsonObject paths =
+                    JsonParser.parseString(document).getAsJsonObject().getAsJsonObject("paths");
             for (String path : paths.keySet()) {
                 String name = paths.getAsJsonObject(path)
                         .getAsJsonObject("post")
