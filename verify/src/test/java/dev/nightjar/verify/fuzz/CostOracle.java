@@ -38,9 +38,6 @@ final class CostOracle {
     private static final int ATTEMPTS = 4;
 
     private final FuzzTarget target;
-    private long retries;
-    private double peakMemoryShare;
-    private double peakCpuShare;
 
     CostOracle(FuzzTarget target) {
         this.target = target;
@@ -49,18 +46,11 @@ final class CostOracle {
     void check(byte[] input) throws Exception {
         String violation = measure(input, false);
         for (int attempt = 1; violation != null && attempt < ATTEMPTS; attempt++) {
-            retries++;
             violation = measure(input, attempt > 1); // usually a first use of some code, which needs no reset
         }
         if (violation != null) {
             throw new AssertionError(violation);
         }
-    }
-
-    /** How close the inputs that passed came to the limits. */
-    String summary() {
-        return "at most %.0f%% of the allocation limit and %.0f%% of the CPU limit, %d retries"
-                .formatted(100 * peakMemoryShare, 100 * peakCpuShare, retries);
     }
 
     /** Runs an input once; returns which limit it exceeded, or null. */
@@ -83,8 +73,6 @@ final class CostOracle {
             return "used %d ms of CPU time, limit %d, for %s"
                     .formatted(nanos / 1_000_000, maxNanos / 1_000_000, traffic);
         }
-        peakMemoryShare = Math.max(peakMemoryShare, (double) bytes / maxBytes);
-        peakCpuShare = Math.max(peakCpuShare, (double) nanos / maxNanos);
         return null;
     }
 

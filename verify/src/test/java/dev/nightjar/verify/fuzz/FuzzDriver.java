@@ -4,15 +4,11 @@
  */
 package dev.nightjar.verify.fuzz;
 
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-
 /** The entry points that Jazzer calls, in the JVM that {@link JazzerProcess} starts. */
 public final class FuzzDriver {
     /** System property: the name of the target. */
     static final String TARGET_PROPERTY = "nightjar.fuzz.target";
 
-    private static final Logger LOG = LoggerFactory.getLogger(FuzzDriver.class);
     private static final FuzzTarget TARGET = FuzzTarget.named(System.getProperty(TARGET_PROPERTY, ""));
     private static final CostOracle ORACLE = new CostOracle(TARGET);
 
@@ -28,7 +24,6 @@ public final class FuzzDriver {
     }
 
     public static void fuzzerTearDown() {
-        LOG.info("oracle: {}", ORACLE.summary());
         TARGET.close();
     }
 }

@@ -150,13 +150,13 @@ final class JazzerProcess {
             return report;
         }
         Path input = Path.of(finding.group(1));
-        return "%s%ninput: %s%nin base64: %s%nreplay: JAVA_HOME=$(bash config/find-jdk) ./mvnw -pl verify -am test -Dsurefire.failIfNoSpecifiedTests=false -Dtest=FuzzTest#%s -D%s=%s"
+        return "%s%ninput: %s%nin base64: %s%nreplay: JAVA_HOME=$(bash config/find-jdk) ./mvnw -pl verify -am test -Dsurefire.failIfNoSpecifiedTests=false -Dtest=DecoderFuzzTest#%s -D%s=%s"
                 .formatted(
                         report,
                         input,
                         Base64.getEncoder().encodeToString(Files.readAllBytes(input)),
                         target,
-                        FuzzTest.REPLAY_PROPERTY,
+                        DecoderFuzzTest.REPLAY_PROPERTY,
                         input);
     }
 }

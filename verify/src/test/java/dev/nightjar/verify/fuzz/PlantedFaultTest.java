@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The fuzzer, as {@link FuzzTest} runs it, finds faults that are known to be there. */
+/** The fuzzer, as {@link DecoderFuzzTest} runs it, finds faults that are known to be there. */
 @EnabledOnOs(OS.LINUX)
 class PlantedFaultTest {
     private static final Logger LOG = LoggerFactory.getLogger(PlantedFaultTest.class);
@@ -37,7 +37,8 @@ class PlantedFaultTest {
 
     @Test
     void a_planted_heap_allocation_is_found_and_can_be_replayed() {
-        Matcher file = Pattern.compile(FuzzTest.REPLAY_PROPERTY + "=(\\S+)").matcher(find(PlantedTarget.Fault.HEAP));
+        Matcher file =
+                Pattern.compile(DecoderFuzzTest.REPLAY_PROPERTY + "=(\\S+)").matcher(find(PlantedTarget.Fault.HEAP));
         assertThat(file.find()).isTrue();
         assertThatThrownBy(() -> new JazzerProcess("HEAP").replay(Path.of(file.group(1))))
                 .hasMessageContaining("allocated");

@@ -3,7 +3,7 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * Coverage-guided fuzzing of the decoders behind the client and peer ports. Start reading at {@code FuzzTest}, which
+ * Coverage-guided fuzzing of the decoders behind the client and peer ports. Start reading at {@code DecoderFuzzTest}, which
  * launches Jazzer, and at {@code FuzzDriver}, which Jazzer calls.
  */
 @NullMarked

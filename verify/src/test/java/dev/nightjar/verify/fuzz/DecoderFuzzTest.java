@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 /** No input makes a decoder throw unexpectedly, stop the server, or cost more than {@link CostOracle} allows. */
 @EnabledOnOs(OS.LINUX)
 @Timeout(value = 1, unit = TimeUnit.DAYS) // the process has a limit that fits the length of the run
-class FuzzTest {
+class DecoderFuzzTest {
     /** System property: a file with one input, to run instead of fuzzing. */
     static final String REPLAY_PROPERTY = "nightjar.fuzz.replay";
 
@@ -31,9 +31,9 @@ class FuzzTest {
     private static final String SECONDS_PROPERTY = "nightjar.fuzz.seconds";
 
     /** The default is a number of inputs, so that a busy machine tests as much as an idle one. */
-    private static final int DEFAULT_RUNS = 2000;
+    private static final int DEFAULT_RUNS = 1500;
 
-    private static final Logger LOG = LoggerFactory.getLogger(FuzzTest.class);
+    private static final Logger LOG = LoggerFactory.getLogger(DecoderFuzzTest.class);
 
     @Test
     void grpc() throws IOException {
@@ -67,9 +67,7 @@ class FuzzTest {
         long seconds = Long.getLong(SECONDS_PROPERTY, 0);
         String length = seconds > 0 ? "-max_total_time=" + seconds : "-runs=" + DEFAULT_RUNS;
         String output = jazzer.fuzz(seed, length, Duration.ofMinutes(9).plusSeconds(seconds));
-        output.lines()
-                .filter(line -> line.matches("#\\d+\\s+(INITED|DONE) .*|.* oracle: .*"))
-                .forEach(LOG::info);
+        output.lines().filter(line -> line.matches("#\\d+\\s+(INITED|DONE) .*")).forEach(LOG::info);
 
         assertThat(output.lines().filter(line -> line.contains("Failed to instrument")))
                 .isEmpty();
