@@ -67,6 +67,9 @@ record Caller(long clusterId, MemberId member) {
         if (!text(headers, PROTOCOL_HEADER).equals(PROTOCOL)) {
             throw new RefusedException("members speak protocol " + PROTOCOL + " here");
         }
+        if (headers.contains("grpc-encoding")) { // 160 kB could inflate to the largest message of a member
+            throw new RefusedException("members do not compress");
+        }
         if (!text(headers, TO_HEADER).equals(self.toString())) {
             throw new RefusedException("member ID mismatch: this is " + self);
         }

@@ -1,0 +1,28 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.peer;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.consensus.MemberId;
+import io.netty.handler.codec.http2.DefaultHttp2Headers;
+import io.netty.handler.codec.http2.Http2Headers;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class CallerTest {
+    @Test
+    void a_call_that_announces_compression_is_refused() throws Exception {
+        MemberId self = MemberId.parse("2");
+        Caller caller = new Caller(7, MemberId.parse("1"));
+        Http2Headers headers = new DefaultHttp2Headers();
+        caller.headers(self, List.of()).forEach(headers::set);
+        assertThat(Caller.read(headers, self)).isEqualTo(caller);
+
+        headers.set("grpc-encoding", "gzip");
+        assertThatThrownBy(() -> Caller.read(headers, self)).hasMessage("members do not compress");
+    }
+}
