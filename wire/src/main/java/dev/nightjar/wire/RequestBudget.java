@@ -167,7 +167,7 @@ public final class RequestBudget {
         }
 
         boolean isAuthenticated() {
-            return tier == authenticated;
+            return tier.equals(authenticated);
         }
 
         /** Moves the connection to the larger pools; its requests follow when they next change size. */
