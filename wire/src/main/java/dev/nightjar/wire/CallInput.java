@@ -77,6 +77,9 @@ final class CallInput implements MessageAssembler.Sink {
     void read(boolean enabled) {
         if (reading != enabled) {
             reading = enabled;
+            if (enabled && deferred != null) {
+                connection.deferInflation(this);
+            }
             resume();
         }
     }
@@ -194,8 +197,11 @@ final class CallInput implements MessageAssembler.Sink {
         }
     }
 
-    /** Delivers the deferred message, and then those behind it. */
+    /** Delivers the deferred message, and then those behind it. If reading is paused, {@link #read} asks again. */
     void inflateDeferred() {
+        if (!reading) {
+            return;
+        }
         inflate(Objects.requireNonNull(deferred), Long.MAX_VALUE);
         dropDeferred(); // only now, so that the service cannot get the next message while it handles this one
         resume();

@@ -91,6 +91,26 @@ class PortBudgetTest {
         assertThat(client.answer(1).body()).isEqualTo(Bytes.framed(Bytes.of("100 " + 50 * (MESSAGE_BYTES + 1))));
     }
 
+    @Test
+    void a_deferred_message_is_not_delivered_while_reading_is_paused() throws Exception {
+        var client = port.raw().greet();
+        client.headers(1, H2Client.grpc("/test.Echo/Paused").set("grpc-encoding", "gzip"), false);
+        var _ = client.data(1, Bytes.framed(1, gzip(new byte[MESSAGE_BYTES])), true)
+                .settle();
+        RawCall call = Objects.requireNonNull(port.echo.hanging.poll(60, TimeUnit.SECONDS));
+        call.loop()
+                .submit(() -> {
+                    call.read(true); // defers the message
+                    call.read(false);
+                })
+                .sync();
+        call.loop().schedule(() -> {}, 0, TimeUnit.NANOSECONDS).sync(); // runs after the time slice
+        assertThat(client.settle()).noneMatch(frame -> frame.type() == H2Client.HEADERS);
+
+        call.loop().execute(() -> call.read(true));
+        assertThat(client.answer(1).body()).isEqualTo(Bytes.framed(Bytes.of("1 " + MESSAGE_BYTES)));
+    }
+
     private static byte[] gzip(byte[] message) throws IOException {
         var compressed = new ByteArrayOutputStream();
         try (var out = new GZIPOutputStream(compressed)) {
