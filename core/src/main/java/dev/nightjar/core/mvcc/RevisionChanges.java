@@ -7,8 +7,8 @@ package dev.nightjar.core.mvcc;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The changes of consecutive revisions in order of execution, one after the other, as they were when this was made, whatever is
- * compacted meanwhile. For one thread at a time, which may pause anywhere.
+ * The changes of consecutive revisions in order of execution, one after the other, as they were when this was made,
+ * whatever is compacted meanwhile. For one thread at a time, which may pause anywhere.
  */
 public interface RevisionChanges {
     /** The next change, null at the end. */

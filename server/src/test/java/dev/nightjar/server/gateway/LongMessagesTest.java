@@ -127,7 +127,7 @@ class LongMessagesTest {
         task.run();
         EventLoop loop = loops.all().getFirst();
         loop.submit(() -> {}).get(60, TimeUnit.SECONDS);
-        loop.schedule(() -> {}, 0, TimeUnit.NANOSECONDS).get(60, TimeUnit.SECONDS); // behind that of Turns
+        loop.schedule(() -> {}, 0, TimeUnit.NANOSECONDS).get(60, TimeUnit.SECONDS); // after the time slice
     }
 
     @Test
