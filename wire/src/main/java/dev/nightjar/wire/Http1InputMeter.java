@@ -35,6 +35,12 @@ final class Http1InputMeter extends ChannelDuplexHandler {
     /** Estimated memory of a decoded message without its headers and content. */
     private static final int MESSAGE_BYTES = 256;
 
+    /**
+     * A remainder up to this size is not charged after a read that completed a message. It may be framing that the
+     * decoder has skipped, such as zeros before a chunk size, which would add up over the life of a connection.
+     */
+    private static final int MAX_SKIPPED_BYTES = 128;
+
     private static final int CRLF = 2;
 
     private final RequestBudget.Reservation reservation;
@@ -43,6 +49,7 @@ final class Http1InputMeter extends ChannelDuplexHandler {
     private long queuedBytes;
     private int expansion = HTTP_EXPANSION;
     private boolean chunked;
+    private boolean decodedInRead;
     private boolean stopped;
 
     /** @param reject closes the connection when the budget is exhausted */
@@ -63,6 +70,7 @@ final class Http1InputMeter extends ChannelDuplexHandler {
             @Override
             public void channelRead(ChannelHandlerContext ctx, Object message) throws Exception {
                 undecodedBytes = Math.max(0, undecodedBytes - encodedBytes(message));
+                decodedInRead = true;
                 queuedBytes += retainedBytes(message);
                 super.channelRead(ctx, message);
             }
@@ -90,7 +98,11 @@ final class Http1InputMeter extends ChannelDuplexHandler {
             return;
         }
         undecodedBytes += ((ByteBuf) bytes).readableBytes();
+        decodedInRead = false;
         ctx.fireChannelRead(bytes);
+        if (decodedInRead && undecodedBytes <= MAX_SKIPPED_BYTES) {
+            undecodedBytes = 0;
+        }
         if (!stopped && !reservation.tryResize(queuedBytes + undecodedBytes * expansion)) {
             reject();
         }
@@ -120,7 +132,7 @@ final class Http1InputMeter extends ChannelDuplexHandler {
                 };
     }
 
-    /** The size of a message on the wire. Chunk extensions and trailers are not seen, and so stay charged. */
+    /** The size of a message on the wire. Chunk extensions and trailers are not seen; long ones stay charged. */
     private long encodedBytes(Object message) {
         return switch (message) {
             case HttpRequest request -> {
