@@ -242,7 +242,7 @@ class HttpTest {
     @Test
     void a_body_that_nobody_wants_is_dropped_and_a_very_long_one_ends_the_connection() throws Exception {
         try (var client = text()) {
-            client.send("POST /page HTTP/1.1\r\nhost: x\r\ncontent-length: 10000\r\n\r\n", "x".repeat(10_000));
+            client.send("POST /page HTTP/1.1\r\nhost: x\r\ncontent-length: 10000\r\n\r\n", "x".repeat(5_000));
             assertThat(client.answer(true)).isEqualTo("HTTP/1.1 200 OK|page");
             client.send("x".repeat(5_000), "GET /2 HTTP/1.1\r\nhost: x\r\n\r\n");
             assertThat(client.answer(true)).isEqualTo("HTTP/1.1 200 OK|GET /2 {} null ");
