@@ -26,7 +26,8 @@ record Input(int mode, int selector, byte[] payload) {
     }
 
     static byte[] of(Enum<?> mode, int selector, byte[] payload) {
-        return Bytes.concat(new byte[] {(byte) mode.ordinal(), (byte) selector}, payload);
+        int index = List.of(mode.getDeclaringClass().getEnumConstants()).indexOf(mode);
+        return Bytes.concat(new byte[] {(byte) index, (byte) selector}, payload);
     }
 
     <T> T mode(T[] modes) {

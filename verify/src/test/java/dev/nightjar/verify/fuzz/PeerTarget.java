@@ -53,6 +53,8 @@ import java.util.zip.CRC32C;
  * supplies what the fuzzer cannot guess: the IDs in the headers, checksums, and the leader's term.
  */
 final class PeerTarget implements FuzzTarget {
+    private static final List<PeerLane> LANES = List.of(PeerLane.values());
+
     private static final long SENDER = 2;
     private static final String SENDER_IN_RAFT = "m2:1";
 
@@ -106,9 +108,9 @@ final class PeerTarget implements FuzzTarget {
         seeds.add(Input.of(Mode.ENTRY, 0, Arrays.copyOf(withCaller.array(), withCaller.position())));
         for (byte topic = 1; topic <= 4; topic++) {
             byte[] query = ByteBuffer.allocate(25).put(topic).array();
-            seeds.add(Input.of(Mode.STREAM, PeerLane.QUERIES.ordinal(), message(query)));
+            seeds.add(Input.of(Mode.STREAM, LANES.indexOf(PeerLane.QUERIES), message(query)));
         }
-        seeds.add(Input.of(Mode.STREAM, PeerLane.LOG.ordinal(), Http2Frames.grpcPrefix(false, 150 << 20)));
+        seeds.add(Input.of(Mode.STREAM, LANES.indexOf(PeerLane.LOG), Http2Frames.grpcPrefix(false, 150 << 20)));
         seeds.add(Input.of(Mode.URLS, 0, Template.text("http://127.0.0.1:1,https://[::1]:2,unix://a:3")));
         String host = " HTTP/1.1\r\nHost: localhost\r\n";
         String pages = "GET /members" + host + "\r\nGET /version" + host + "\r\nGET /members/hashkv" + host
@@ -247,7 +249,7 @@ final class PeerTarget implements FuzzTarget {
             case RAFT -> sendRaft(input.selector(), payload);
             case COMMAND -> propose(entry(input.selector(), payload));
             case ENTRY -> propose(payload);
-            case STREAM -> call(leader, input.select(List.of(PeerLane.values())), "", payload);
+            case STREAM -> call(leader, input.select(LANES), "", payload);
             case URLS -> call(leader, PeerLane.CONTROL, new String(payload, ISO_8859_1), new byte[0]);
             case CONNECTION -> leader.sendAsPeer(payload);
         };
