@@ -10,6 +10,7 @@ import static dev.nightjar.verify.fault.Attacker.grpc;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.function.Predicate;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
@@ -47,6 +48,8 @@ class RequestFloodTest {
     private static final String WATCH = "/etcdserverpb.Watch/Watch";
     private static final String AUTHENTICATE = "/etcdserverpb.Auth/Authenticate";
     private static final String REJECTIONS = "nightjar_request_budget_rejections_total";
+    private static final String LOGIN_MESSAGES = "grpc_server_msg_received_total{grpc_method=\"Authenticate\","
+            + "grpc_service=\"etcdserverpb.Auth\",grpc_type=\"unary\"}";
     private static final String LOG_LINE = "request memory budget exhausted";
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int MIB = 1 << 20;
@@ -66,7 +69,7 @@ class RequestFloodTest {
     @ValueSource(booleans = {false, true})
     void unclosed_json_objects(boolean authenticated) throws Exception {
         byte[] body = ("{\"key\":\"" + "A".repeat(3 * MIB)).getBytes(US_ASCII);
-        String head = "POST /v3/kv/range HTTP/1.1\r\nHost: x\r\nContent-Length: 4000000\r\n"
+        String head = "POST /v3/" + (authenticated ? "kv/range" : "auth/authenticate") + " HTTP/1.1\r\nHost: x\r\nContent-Length: 4000000\r\n"
                 + (authenticated ? "Authorization: " + token + "\r\n" : "") + "\r\n";
         attack(120, "{\"code\":8,", client -> client.reading().text(head).bytes(body));
     }
@@ -84,7 +87,7 @@ class RequestFloodTest {
         attack(300, "", client -> {
             client.reading().http2();
             for (int i = 0; i < 3; i++) {
-                client.headers(Attacker.request("POST", "/v3/kv/range"), 0).data(body, 0);
+                client.headers(Attacker.request("POST", "/v3/auth/authenticate"), 0).data(body, 0);
             }
         });
     }
@@ -196,7 +199,8 @@ class RequestFloodTest {
                         Collections.nCopies(64, Compare.newBuilder().setKey(key).build()));
         RequestOp nested = RequestOp.newBuilder().setRequestTxn(compares).build();
         byte[] txn = gzip(TxnRequest.newBuilder()
-                .addAllSuccess(Collections.nCopies(64, nested))
+                .addSuccess(RequestOp.newBuilder().setRequestRange(range))
+                .addAllSuccess(Collections.nCopies(63, nested))
                 .addAllFailure(Collections.nCopies(64, nested))
                 .build());
         attack(2, "", client -> {
@@ -220,7 +224,7 @@ class RequestFloodTest {
                 .setName("n".repeat(500_000))
                 .setPassword("p".repeat(1_000_000))
                 .build());
-        survive(8, "", client -> {
+        Attacker.Script script = client -> {
             client.reading().http2();
             for (int i = 0; i < 300; i++) {
                 client.headers(grpc(AUTHENTICATE).set("grpc-encoding", "gzip"), 0)
@@ -229,7 +233,8 @@ class RequestFloodTest {
                     client.reset();
                 }
             }
-        });
+        };
+        survive(8, script, attacker -> metric(LOGIN_MESSAGES) >= 200);
     }
 
     private static void open(Attacker.Connection client, Http2Headers headers, int calls) throws IOException {
@@ -250,16 +255,16 @@ class RequestFloodTest {
                 .array();
     }
 
-    /** The server survives an attack, reports it once, and has its memory back afterwards. */
+    /** The server survives an attack and reports it, without flooding the log. */
     private void attack(int connections, String expectedResponse, Attacker.Script script) throws Exception {
-        survive(connections, expectedResponse, script);
-        assertThat(metric(REJECTIONS)).isPositive();
+        survive(connections, script, attacker -> metric(REJECTIONS) > 0 && attacker.received(expectedResponse));
         var _ = fresh.server().output().await(LOG_LINE, TIMEOUT);
         assertThat(fresh.server().output().lines().stream().filter(line -> line.contains(LOG_LINE)))
                 .hasSizeLessThanOrEqualTo(2);
     }
 
-    private void survive(int connections, String expectedResponse, Attacker.Script script) throws Exception {
+    /** Old and new clients are served during an attack, and the budget is free again after it. */
+    private void survive(int connections, Attacker.Script script, Predicate<Attacker> tookEffect) throws Exception {
         ApiClient bystander = fresh.api().withToken(token);
         var done = new AtomicBoolean();
         var puts = CompletableFuture.runAsync(
@@ -274,11 +279,7 @@ class RequestFloodTest {
                 Thread::startVirtualThread);
         try (Attacker attacker = new Attacker(fresh.server().clientPort())) {
             attacker.run(connections, script);
-            Await.until("the attacker gets " + expectedResponse, TIMEOUT, () -> {
-                assertThat(ServerHttp.get(fresh.server(), "/version").statusCode())
-                        .isEqualTo(200);
-                return attacker.received(expectedResponse);
-            });
+            Await.until("the attack takes effect", TIMEOUT, () -> tookEffect.test(attacker));
             newClientsAreServed();
         } finally {
             done.set(true);
