@@ -4,6 +4,9 @@
  */
 package dev.nightjar.server.gateway;
 
+import com.google.gson.Strictness;
+import com.google.gson.stream.JsonReader;
+import com.google.gson.stream.MalformedJsonException;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
@@ -15,6 +18,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufInputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.io.Reader;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
@@ -249,7 +253,8 @@ final class JsonInput {
     private Message parse(ByteBuf json) throws StatusException {
         Message.Builder request = target.request().newBuilderForType();
         try {
-            PARSER.merge(new InputStreamReader(new ByteBufInputStream(json), StandardCharsets.UTF_8), request);
+            checkSyntax(json);
+            PARSER.merge(reader(json), request);
         } catch (IOException e) {
             throw Status.INVALID_ARGUMENT
                     .withDescription("malformed request: " + reason(e))
@@ -257,6 +262,25 @@ final class JsonInput {
                     .asException();
         }
         return request.build();
+    }
+
+    /**
+     * {@link JsonFormat} also accepts comments, other quotes and other separators, which would hide any number of values
+     * from the limit in {@link JsonObjects}. This pass builds no tree.
+     */
+    private static void checkSyntax(ByteBuf json) throws IOException {
+        JsonReader strict = new JsonReader(reader(json));
+        strict.setStrictness(Strictness.STRICT);
+        try {
+            strict.skipValue();
+        } catch (MalformedJsonException e) {
+            // Gson's own message advises the reader to turn on lenient parsing.
+            throw new MalformedJsonException("invalid JSON at " + strict.getPath());
+        }
+    }
+
+    private static Reader reader(ByteBuf json) {
+        return new InputStreamReader(new ByteBufInputStream(json.duplicate()), StandardCharsets.UTF_8);
     }
 
     /** What the parser found, without what it says about itself. */

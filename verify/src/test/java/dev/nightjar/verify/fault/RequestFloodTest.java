@@ -30,6 +30,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.Collections;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -46,6 +47,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class RequestFloodTest {
     private static final String WATCH = "/etcdserverpb.Watch/Watch";
     private static final String AUTHENTICATE = "/etcdserverpb.Auth/Authenticate";
+    private static final String REFLECTION = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
     private static final String REJECTIONS = "nightjar_request_budget_rejections_total";
     private static final String LOG_LINE = "request memory budget exhausted";
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -87,6 +89,22 @@ class RequestFloodTest {
                 client.headers(Attacker.request("POST", "/v3/kv/range"), 0).data(body, 0);
             }
         });
+    }
+
+    /** A lenient parser finds values in each of these that the limit on values does not count. */
+    @Test
+    void json_values_that_are_hidden_by_invalid_syntax() {
+        String values = "{},".repeat(200_000);
+        for (String list : List.of(
+                "1;".repeat(200_000) + "1",
+                "'\"'," + values + "'\"'",
+                "a\"," + values + "b\"",
+                "/*\"*/" + values + "/*\"*/1",
+                "#\"\n" + values + "#\"\n1")) {
+            var response = ServerHttp.send(
+                    fresh.server().endpoint(), "POST", "/v3/auth/authenticate", "{\"a\":[" + list + "]}");
+            assertThat(response.body()).as(list.substring(0, 8)).contains("malformed request");
+        }
     }
 
     @Test
@@ -180,8 +198,7 @@ class RequestFloodTest {
         attack(20, "", client -> {
             client.reading().http2();
             for (int i = 0; i < 300; i++) {
-                client.headers(grpc("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"), 0)
-                        .data(request, 0);
+                client.headers(grpc(REFLECTION), 0).data(request, 0);
             }
         });
     }
