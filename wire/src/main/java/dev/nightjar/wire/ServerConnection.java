@@ -327,6 +327,7 @@ final class ServerConnection extends Http2ConnectionHandler {
             queueInflation();
             if (next != null) {
                 next.inflateDeferred();
+                chargeBuffers(ctx().channel()); // the message may have caused a response
             }
         });
     }

@@ -246,6 +246,9 @@ final class ServiceCall<Q, R> extends ServerCall<Q, R> implements RawCall.Listen
     /** Noted before it is asked: what arrives on the loop in between then answers a question that was still open. */
     @Override
     public boolean isReady() {
+        if (call.loop().inEventLoop()) {
+            ready = call.isWritable(); // other calls may have used up the connection's capacity
+        }
         awaitsReady = true;
         boolean room = hasRoom();
         if (room) {

@@ -5,6 +5,7 @@
 package dev.nightjar.server.rpc;
 
 import com.google.protobuf.Message;
+import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.PrototypeMarshaller;
@@ -17,6 +18,9 @@ import java.util.Objects;
 
 /** Replaces the request marshaller of a generated gRPC method with one that parses through {@link ProtoParser}. */
 final class BoundedMarshaller<T> implements MethodDescriptor.Marshaller<T> {
+    /** Health and reflection requests hold only names, and reflection copies each request into its response. */
+    private static final int MAX_REQUEST_BYTES = 4 << 10;
+
     private final PrototypeMarshaller<T> generated;
 
     private BoundedMarshaller(PrototypeMarshaller<T> generated) {
@@ -48,7 +52,11 @@ final class BoundedMarshaller<T> implements MethodDescriptor.Marshaller<T> {
         Message prototype = (Message) Objects.requireNonNull(generated.getMessagePrototype());
         try {
             ByteBuffer bytes = ByteBuffer.wrap(stream.readAllBytes());
-            return generated.getMessageClass().cast(ProtoParser.parseRequest(prototype.getParserForType(), bytes));
+            Message request = ProtoParser.parseRequest(prototype.getParserForType(), bytes);
+            if (request.getSerializedSize() > MAX_REQUEST_BYTES) {
+                throw Errors.status(ApiError.REQUEST_TOO_LARGE).asRuntimeException();
+            }
+            return generated.getMessageClass().cast(request);
         } catch (IOException e) {
             throw Messages.malformed(e).asRuntimeException();
         }

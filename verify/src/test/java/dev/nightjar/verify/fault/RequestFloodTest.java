@@ -9,6 +9,7 @@ import static dev.nightjar.verify.fault.Attacker.MAX_FRAME_BYTES;
 import static dev.nightjar.verify.fault.Attacker.grpc;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
@@ -23,6 +24,10 @@ import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
+import io.grpc.CallOptions;
+import io.grpc.reflection.v1.ServerReflectionGrpc;
+import io.grpc.reflection.v1.ServerReflectionRequest;
+import io.grpc.stub.ClientCalls;
 import io.netty.handler.codec.http2.Http2Headers;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -201,6 +206,32 @@ class RequestFloodTest {
                 client.headers(grpc(REFLECTION), 0).data(request, 0);
             }
         });
+    }
+
+    @Test
+    void reflection_responses_that_a_user_does_not_read() throws Exception {
+        byte[] request = "\0\0\0\0\23\"\21etcdserverpb.Auth".getBytes(US_ASCII); // file_containing_symbol
+        survive(12, "", client -> {
+            client.reading().http2().headers(grpc(WATCH).set("token", token), 0);
+            for (int i = 0; i < 1200; i++) {
+                client.headers(grpc(REFLECTION), 0).data(request, 0);
+            }
+        });
+        assertThat(fresh.server().output().lines()).noneMatch(line -> line.contains("OutOf"));
+    }
+
+    @Test
+    void reflection_requests_that_would_be_echoed() {
+        var request = ServerReflectionRequest.newBuilder()
+                .setHost("h".repeat(MIB))
+                .setListServices("")
+                .build();
+        assertThatThrownBy(() -> ClientCalls.blockingUnaryCall(
+                        fresh.api().channel(),
+                        ServerReflectionGrpc.getServerReflectionInfoMethod(),
+                        CallOptions.DEFAULT.withDeadlineAfter(TIMEOUT),
+                        request))
+                .hasMessageContaining("request is too large");
     }
 
     @Test
