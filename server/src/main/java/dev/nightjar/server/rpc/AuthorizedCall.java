@@ -234,6 +234,8 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         if (retry) {
             retry = false;
             await(needsQuorum ? Wait.FULL : Wait.BRIEF, true, message.readerIndex(start));
+        } else if (bidirectional) {
+            var _ = transport.tryRetain(0); // stream handlers do not keep their messages; shrinking cannot fail
         }
     }
 

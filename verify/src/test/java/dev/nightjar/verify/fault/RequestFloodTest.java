@@ -18,6 +18,8 @@ import dev.nightjar.api.etcdserverpb.Compare;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
@@ -232,6 +234,26 @@ class RequestFloodTest {
                         CallOptions.DEFAULT.withDeadlineAfter(TIMEOUT),
                         request))
                 .hasMessageContaining("request is too large");
+    }
+
+    @Test
+    void large_stream_messages_that_have_been_handled() throws Exception {
+        byte[] create = gzip(WatchRequest.newBuilder()
+                .setCreateRequest(WatchCreateRequest.newBuilder().setKey(ByteString.copyFrom(new byte[MIB])))
+                .build());
+        try (Attacker client = new Attacker(fresh.server().clientPort())) {
+            client.run(
+                    1,
+                    stream -> stream.reading()
+                            .http2()
+                            .headers(compressed(WATCH), 0)
+                            .data(create, 0));
+            Await.until("the watch exists", TIMEOUT, () -> metric("etcd_debugging_mvcc_watcher_total") == 1);
+            Await.until(
+                    "its request is released",
+                    Duration.ofSeconds(8),
+                    () -> metric("nightjar_request_budget_used_bytes") < MIB);
+        }
     }
 
     @Test
