@@ -55,9 +55,12 @@ final class AnswerRoom {
         return queuedBytes > 0;
     }
 
-    /** Whether too much waits for the client for another call to begin. */
+    /**
+     * Whether too much waits for the client for another call to begin. The limit of one connection is not enough,
+     * because a handful of connections at that limit fill the direct memory.
+     */
     boolean isOverfull() {
-        return queuedBytes > limits.queuedBytes();
+        return queuedBytes > limits.queuedBytes() || (unread.queuedBytes() > limits.memoryBytes() / 2 && isCrowded());
     }
 
     /**
@@ -77,6 +80,7 @@ final class AnswerRoom {
     private void askAgain() {
         asksAgain = false;
         connection.blocked().askAllLater();
+        wakeLater();
     }
 
     /** Bytes were queued. */
@@ -135,8 +139,9 @@ final class AnswerRoom {
 
     /** However large an answer is expected to be, it may begin when little is queued and none is being made. */
     private boolean fits(long expectedBytes) {
-        return queuedBytes + makingBytes + expectedBytes <= limits.largeBytes()
-                || (makingBytes == 0 && queuedBytes <= limits.largeBytes() / 2);
+        return !isOverfull()
+                && (queuedBytes + makingBytes + expectedBytes <= limits.largeBytes()
+                        || (makingBytes == 0 && queuedBytes <= limits.largeBytes() / 2));
     }
 
     private void begin(StreamOwner call, Large next) {

@@ -44,6 +44,10 @@ final class UnreadBytes {
         return new UnreadBytes(Math.min(wantedBytes, directMemory / PART_OF_MEMORY));
     }
 
+    long queuedBytes() {
+        return queuedBytes.get();
+    }
+
     /** Bytes were queued, or have left if the number is negative. */
     void add(long bytes) {
         queuedBytes.addAndGet(bytes);

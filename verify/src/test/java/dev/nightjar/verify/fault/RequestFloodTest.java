@@ -257,6 +257,21 @@ class RequestFloodTest {
     }
 
     @Test
+    void range_responses_that_a_user_does_not_read_on_many_connections() throws Exception {
+        ByteString key = ByteString.copyFromUtf8("k");
+        var _ = fresh.api().withToken(token).put(key, ByteString.copyFrom(new byte[900_000]));
+        byte[] range =
+                gzip(RangeRequest.newBuilder().setKey(key).setSerializable(true).build());
+        survive(20, "", client -> {
+            client.reading().http2();
+            for (int i = 0; i < 40; i++) {
+                client.headers(compressed("/etcdserverpb.KV/Range"), 0).data(range, END_STREAM);
+            }
+        });
+        assertThat(fresh.server().output().lines()).noneMatch(line -> line.contains("OutOf"));
+    }
+
+    @Test
     void parsed_transactions_that_wait_behind_unread_responses() throws Exception {
         ByteString key = ByteString.copyFromUtf8("k");
         var _ = fresh.api().withToken(token).put(key, ByteString.copyFrom(new byte[900_000]));
