@@ -11,6 +11,7 @@ import dev.nightjar.server.http.HealthSource;
 import dev.nightjar.server.node.Node;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -19,7 +20,14 @@ final class NodeHealth implements HealthSource {
     /** A key that nobody can write: reading it touches everything that a read needs. */
     private static final byte[] EMPTY_KEY = {0};
 
+    /** A waiting check keeps its HTTP request in memory, even after the client has gone. */
+    private static final int MAX_WAITING_READS = 128;
+
     private final Node node;
+    private final Semaphore waitingReads = new Semaphore(MAX_WAITING_READS);
+
+    /** Reported while too many checks wait, so that a flood cannot make a healthy member look unready. */
+    private volatile @Nullable ApiError lastReadError;
 
     NodeHealth(Node node) {
         this.node = node;
@@ -51,8 +59,15 @@ final class NodeHealth implements HealthSource {
 
     @Override
     public CompletableFuture<@Nullable String> linearizableRead() {
+        if (!waitingReads.tryAcquire()) {
+            return CompletableFuture.completedFuture(text(node.leaderKnown() ? lastReadError : ApiError.NO_LEADER));
+        }
         CompletableFuture<@Nullable String> done = new CompletableFuture<>();
-        node.afterReadBarrier(Runnable::run, error -> done.complete(text(error)));
+        node.afterReadBarrier(Runnable::run, error -> {
+            lastReadError = error;
+            waitingReads.release();
+            done.complete(text(error));
+        });
         return done;
     }
 

@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
@@ -23,21 +24,33 @@ import org.jspecify.annotations.Nullable;
  * @param timeout how long one read waits
  * @param late reads that have waited so long in vain
  * @param repeated barriers that failed, after which their reads tried again
+ * @param capacity limits waiting reads, because those of cancelled calls no longer count against the request budget
  */
-record ReadBarrier(Consensus consensus, Duration timeout, LongAdder late, LongAdder repeated) {
+record ReadBarrier(Consensus consensus, Duration timeout, LongAdder late, LongAdder repeated, Semaphore capacity) {
     /** Between two tries: far shorter than an election. */
     private static final long PAUSE_MILLIS = 50;
 
+    /** Allows as many waiting reads as the request budget allows open calls. */
+    private static final int HEAP_BYTES_PER_READ = 8 << 10;
+
     ReadBarrier(Consensus consensus, Duration timeout) {
-        this(consensus, timeout, new LongAdder(), new LongAdder());
+        int maxReads = Math.clamp(Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_READ, 1, Integer.MAX_VALUE);
+        this(consensus, timeout, new LongAdder(), new LongAdder(), new Semaphore(maxReads));
     }
 
     /** Calls back, on the loop, as {@link Node#afterReadBarrier} promises. */
     void await(Executor loop, Consumer<@Nullable ApiError> then) {
-        await(loop, timeout, then);
+        if (!capacity.tryAcquire()) {
+            then.accept(ApiError.TOO_MANY_REQUESTS);
+            return;
+        }
+        await(loop, timeout, error -> {
+            capacity.release();
+            then.accept(error);
+        });
     }
 
-    /** The same with another timeout. */
+    /** The same with another timeout, for callers that limit their number themselves. */
     void await(Executor loop, Duration limit, Consumer<@Nullable ApiError> then) {
         await(loop, then, System.nanoTime() + limit.toNanos());
     }
