@@ -28,6 +28,7 @@ import dev.nightjar.core.mvcc.RangeQuery.SortTarget;
 import dev.nightjar.core.mvcc.RangeResult;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.PendingWrite;
+import dev.nightjar.wire.RequestBudget;
 import io.grpc.Status;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -55,6 +56,9 @@ final class Contest {
 
     /** Of the lease that is made for a client that names none, and that nobody renews. */
     private static final long LEASE_TTL_SECONDS = 60;
+
+    /** A waiting call holds its name in the request, its key, its queries, its watch and the store's index. */
+    private static final int NAME_COPIES = 8;
 
     private final Node node;
     private final LeaseService leases;
@@ -112,7 +116,9 @@ final class Contest {
 
     /** Takes a place with the lease that the client names, or with a new one if that is 0. */
     void enter(UnaryCall call, ByteString name, long lease, ByteString value, Entered then) {
-        if (call.admitWrite(mayRead(name))) {
+        if (!call.raw().tryRetain((long) NAME_COPIES * name.size() + 2L * value.size())) {
+            call.finish(RequestBudget.TOO_MANY_BYTES);
+        } else if (call.admitWrite(mayRead(name))) {
             withLease(
                     call,
                     lease,

@@ -295,6 +295,20 @@ class RequestFloodTest {
         });
     }
 
+    @Test
+    void lock_waiters_with_long_names() throws Exception {
+        // The name is field 1, like the key of a range.
+        byte[] lock = gzip(RangeRequest.newBuilder()
+                .setKey(ByteString.copyFrom(new byte[700_000]))
+                .build());
+        attack(40, "too many unfinished requests", client -> {
+            client.reading().http2();
+            for (int i = 0; i < 5; i++) {
+                client.headers(compressed("/v3lockpb.Lock/Lock"), 0).data(lock, END_STREAM);
+            }
+        });
+    }
+
     private Http2Headers compressed(String path) {
         return grpc(path).set("grpc-encoding", "gzip").set("token", token);
     }
