@@ -9,6 +9,7 @@ import static dev.nightjar.verify.fault.Attacker.MAX_FRAME_BYTES;
 import static dev.nightjar.verify.fault.Attacker.grpc;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.function.Predicate;
 import com.google.protobuf.ByteString;
@@ -18,12 +19,18 @@ import dev.nightjar.api.etcdserverpb.Compare;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
+import io.grpc.CallOptions;
+import io.grpc.reflection.v1.ServerReflectionGrpc;
+import io.grpc.reflection.v1.ServerReflectionRequest;
+import io.grpc.stub.ClientCalls;
 import io.netty.handler.codec.http2.Http2Headers;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -31,6 +38,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.Collections;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -47,6 +55,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class RequestFloodTest {
     private static final String WATCH = "/etcdserverpb.Watch/Watch";
     private static final String AUTHENTICATE = "/etcdserverpb.Auth/Authenticate";
+    private static final String REFLECTION = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
     private static final String REJECTIONS = "nightjar_request_budget_rejections_total";
     private static final String LOGIN_MESSAGES = "grpc_server_msg_received_total{grpc_method=\"Authenticate\","
             + "grpc_service=\"etcdserverpb.Auth\",grpc_type=\"unary\"}";
@@ -90,6 +99,22 @@ class RequestFloodTest {
                 client.headers(Attacker.request("POST", "/v3/auth/authenticate"), 0).data(body, 0);
             }
         });
+    }
+
+    /** A lenient parser finds values in each of these that the limit on values does not count. */
+    @Test
+    void json_values_that_are_hidden_by_invalid_syntax() {
+        String values = "{},".repeat(200_000);
+        for (String list : List.of(
+                "1;".repeat(200_000) + "1",
+                "'\"'," + values + "'\"'",
+                "a\"," + values + "b\"",
+                "/*\"*/" + values + "/*\"*/1",
+                "#\"\n" + values + "#\"\n1")) {
+            var response = ServerHttp.send(
+                    fresh.server().endpoint(), "POST", "/v3/auth/authenticate", "{\"a\":[" + list + "]}");
+            assertThat(response.body()).as(list.substring(0, 8)).contains("malformed request");
+        }
     }
 
     @Test
@@ -183,10 +208,70 @@ class RequestFloodTest {
         attack(20, "", client -> {
             client.reading().http2();
             for (int i = 0; i < 300; i++) {
-                client.headers(grpc("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"), 0)
-                        .data(request, 0);
+                client.headers(grpc(REFLECTION), 0).data(request, 0);
             }
         });
+    }
+
+    @Test
+    void reflection_responses_that_a_user_does_not_read() throws Exception {
+        byte[] request = "\0\0\0\0\23\"\21etcdserverpb.Auth".getBytes(US_ASCII); // file_containing_symbol
+        survive(12, "", client -> {
+            client.reading().http2().headers(grpc(WATCH).set("token", token), 0);
+            for (int i = 0; i < 1200; i++) {
+                client.headers(grpc(REFLECTION), 0).data(request, 0);
+            }
+        });
+        assertThat(fresh.server().output().lines()).noneMatch(line -> line.contains("OutOf"));
+    }
+
+    @Test
+    void reflection_requests_that_would_be_echoed() {
+        var request = ServerReflectionRequest.newBuilder()
+                .setHost("h".repeat(MIB))
+                .setListServices("")
+                .build();
+        assertThatThrownBy(() -> ClientCalls.blockingUnaryCall(
+                        fresh.api().channel(),
+                        ServerReflectionGrpc.getServerReflectionInfoMethod(),
+                        CallOptions.DEFAULT.withDeadlineAfter(TIMEOUT),
+                        request))
+                .hasMessageContaining("request is too large");
+    }
+
+    @Test
+    void large_stream_messages_that_have_been_handled() throws Exception {
+        byte[] create = gzip(WatchRequest.newBuilder()
+                .setCreateRequest(WatchCreateRequest.newBuilder().setKey(ByteString.copyFrom(new byte[MIB])))
+                .build());
+        try (Attacker client = new Attacker(fresh.server().clientPort())) {
+            client.run(
+                    1,
+                    stream -> stream.reading()
+                            .http2()
+                            .headers(compressed(WATCH), 0)
+                            .data(create, 0));
+            Await.until("the watch exists", TIMEOUT, () -> metric("etcd_debugging_mvcc_watcher_total") == 1);
+            Await.until(
+                    "its request is released",
+                    Duration.ofSeconds(8),
+                    () -> metric("nightjar_request_budget_used_bytes") < MIB);
+        }
+    }
+
+    @Test
+    void range_responses_that_a_user_does_not_read_on_many_connections() throws Exception {
+        ByteString key = ByteString.copyFromUtf8("k");
+        var _ = fresh.api().withToken(token).put(key, ByteString.copyFrom(new byte[900_000]));
+        byte[] range =
+                gzip(RangeRequest.newBuilder().setKey(key).setSerializable(true).build());
+        survive(20, "", client -> {
+            client.reading().http2();
+            for (int i = 0; i < 40; i++) {
+                client.headers(compressed("/etcdserverpb.KV/Range"), 0).data(range, END_STREAM);
+            }
+        });
+        assertThat(fresh.server().output().lines()).noneMatch(line -> line.contains("OutOf"));
     }
 
     @Test
@@ -210,6 +295,20 @@ class RequestFloodTest {
             }
             for (int i = 0; i < 500; i++) {
                 client.headers(compressed("/etcdserverpb.KV/Txn"), 0).data(txn, END_STREAM);
+            }
+        });
+    }
+
+    @Test
+    void lock_waiters_with_long_names() throws Exception {
+        // The name is field 1, like the key of a range.
+        byte[] lock = gzip(RangeRequest.newBuilder()
+                .setKey(ByteString.copyFrom(new byte[700_000]))
+                .build());
+        attack(40, "too many unfinished requests", client -> {
+            client.reading().http2();
+            for (int i = 0; i < 5; i++) {
+                client.headers(compressed("/v3lockpb.Lock/Lock"), 0).data(lock, END_STREAM);
             }
         });
     }
