@@ -64,6 +64,14 @@ final class AnswerRoom {
     }
 
     /**
+     * Returns whether the unread responses of all connections leave memory for small responses only. Every connection
+     * may queue one response however much the others hold, so hundreds of connections can get this far.
+     */
+    boolean isExhausted() {
+        return unread.queuedBytes() > limits.memoryBytes() / 4 * 3;
+    }
+
+    /**
      * Whether a stream has to wait although it may have bytes queued, because all connections together have too many
      * and this one is among those to blame. As others may be the first to read again, the streams are asked anew from
      * time to time.

@@ -19,6 +19,8 @@ final class CallOutput {
     static final Status READS_TOO_LITTLE =
             Status.RESOURCE_EXHAUSTED.withDescription("too many unread answers on this connection");
 
+    private static final Status SERVER_FULL = Status.RESOURCE_EXHAUSTED.withDescription("too many unread responses");
+
     /** An answer that goes out however much is queued already: it costs no more than the call itself. */
     private static final int SMALL_ANSWER_BYTES = 16 * 1024;
 
@@ -92,9 +94,10 @@ final class CallOutput {
         if (headersSent) {
             return true;
         }
-        if (data.readableBytes() > SMALL_ANSWER_BYTES && connection.room().isOverfull()) {
+        AnswerRoom room = connection.room();
+        if (data.readableBytes() > SMALL_ANSWER_BYTES && (room.isOverfull() || room.isExhausted())) {
             data.release();
-            call.fail(READS_TOO_LITTLE);
+            call.fail(room.isOverfull() ? READS_TOO_LITTLE : SERVER_FULL);
             return false;
         }
         headersSent = true;

@@ -58,7 +58,7 @@ final class Contest {
     private static final long LEASE_TTL_SECONDS = 60;
 
     /** A waiting call holds its name in the request, its key, its queries, its watch and the store's index. */
-    private static final int NAME_COPIES = 8;
+    static final int NAME_COPIES = 8;
 
     private final Node node;
     private final LeaseService leases;

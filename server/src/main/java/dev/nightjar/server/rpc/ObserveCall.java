@@ -13,6 +13,7 @@ import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.RequestBudget;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -60,6 +61,10 @@ final class ObserveCall implements RawCall.Listener {
                     .getName();
         } catch (InvalidProtocolBufferException e) {
             end(Messages.malformed(e));
+            return;
+        }
+        if (!call.tryRetain((long) Contest.NAME_COPIES * asked.size())) {
+            end(RequestBudget.TOO_MANY_BYTES);
             return;
         }
         name = asked;

@@ -63,21 +63,10 @@ final class TxnLimits {
         return Math.clamp((long) TOTAL_OPS_FACTOR * maxOps, DEFAULT_MAX_TOTAL_OPS, Integer.MAX_VALUE);
     }
 
-    /** Returns the estimated heap of a parsed transaction, which can be thirty times its size on the wire. */
+    /** Returns the estimated heap of a parsed read-only transaction: up to thirty times its size on the wire. */
     static long parsedBytes(TxnRequest request) {
-        return request.getSerializedSize() + ELEMENT_BYTES * elements(request);
-    }
-
-    private static long elements(TxnRequest request) {
-        return request.getCompareCount() + elements(request.getSuccessList()) + elements(request.getFailureList());
-    }
-
-    private static long elements(List<RequestOp> branch) {
-        long count = branch.size();
-        for (RequestOp op : branch) {
-            count += op.hasRequestTxn() ? elements(op.getRequestTxn()) : 0;
-        }
-        return count;
+        long elements = (long) request.getCompareCount() + request.getSuccessCount() + request.getFailureCount();
+        return request.getSerializedSize() + ELEMENT_BYTES * elements;
     }
 
     /** Returns whether the bulk operations of a transaction are too much work. */

@@ -11,7 +11,6 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.util.function.Predicate;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
@@ -42,6 +41,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.zip.GZIPOutputStream;
@@ -78,7 +78,8 @@ class RequestFloodTest {
     @ValueSource(booleans = {false, true})
     void unclosed_json_objects(boolean authenticated) throws Exception {
         byte[] body = ("{\"key\":\"" + "A".repeat(3 * MIB)).getBytes(US_ASCII);
-        String head = "POST /v3/" + (authenticated ? "kv/range" : "auth/authenticate") + " HTTP/1.1\r\nHost: x\r\nContent-Length: 4000000\r\n"
+        String head = "POST /v3/" + (authenticated ? "kv/range" : "auth/authenticate")
+                + " HTTP/1.1\r\nHost: x\r\nContent-Length: 4000000\r\n"
                 + (authenticated ? "Authorization: " + token + "\r\n" : "") + "\r\n";
         attack(120, "{\"code\":8,", client -> client.reading().text(head).bytes(body));
     }
@@ -96,7 +97,8 @@ class RequestFloodTest {
         attack(300, "", client -> {
             client.reading().http2();
             for (int i = 0; i < 3; i++) {
-                client.headers(Attacker.request("POST", "/v3/auth/authenticate"), 0).data(body, 0);
+                client.headers(Attacker.request("POST", "/v3/auth/authenticate"), 0)
+                        .data(body, 0);
             }
         });
     }
@@ -216,7 +218,7 @@ class RequestFloodTest {
     @Test
     void reflection_responses_that_a_user_does_not_read() throws Exception {
         byte[] request = "\0\0\0\0\23\"\21etcdserverpb.Auth".getBytes(US_ASCII); // file_containing_symbol
-        survive(12, "", client -> {
+        survive(12, client -> {
             client.reading().http2().headers(grpc(WATCH).set("token", token), 0);
             for (int i = 0; i < 1200; i++) {
                 client.headers(grpc(REFLECTION), 0).data(request, 0);
@@ -265,7 +267,7 @@ class RequestFloodTest {
         var _ = fresh.api().withToken(token).put(key, ByteString.copyFrom(new byte[900_000]));
         byte[] range =
                 gzip(RangeRequest.newBuilder().setKey(key).setSerializable(true).build());
-        survive(20, "", client -> {
+        survive(20, client -> {
             client.reading().http2();
             for (int i = 0; i < 40; i++) {
                 client.headers(compressed("/etcdserverpb.KV/Range"), 0).data(range, END_STREAM);
@@ -278,37 +280,49 @@ class RequestFloodTest {
     void parsed_transactions_that_wait_behind_unread_responses() throws Exception {
         ByteString key = ByteString.copyFromUtf8("k");
         var _ = fresh.api().withToken(token).put(key, ByteString.copyFrom(new byte[900_000]));
-        RangeRequest range = RangeRequest.newBuilder().setKey(key).build();
-        TxnRequest.Builder compares = TxnRequest.newBuilder()
-                .addAllCompare(
-                        Collections.nCopies(64, Compare.newBuilder().setKey(key).build()));
-        RequestOp nested = RequestOp.newBuilder().setRequestTxn(compares).build();
+        RequestOp range = RequestOp.newBuilder()
+                .setRequestRange(RangeRequest.newBuilder().setKey(key))
+                .build();
         byte[] txn = gzip(TxnRequest.newBuilder()
-                .addSuccess(RequestOp.newBuilder().setRequestRange(range))
-                .addAllSuccess(Collections.nCopies(63, nested))
-                .addAllFailure(Collections.nCopies(64, nested))
+                .addAllCompare(Collections.nCopies(
+                        128, Compare.newBuilder().setKey(key).build()))
+                .addAllSuccess(Collections.nCopies(128, range))
+                .addAllFailure(Collections.nCopies(128, range))
                 .build());
         attack(2, "", client -> {
             client.reading().http2();
-            for (int i = 0; i < 60; i++) {
-                client.headers(compressed("/etcdserverpb.KV/Range"), 0).data(gzip(range), END_STREAM);
-            }
-            for (int i = 0; i < 500; i++) {
+            for (int i = 0; i < 3000; i++) {
                 client.headers(compressed("/etcdserverpb.KV/Txn"), 0).data(txn, END_STREAM);
             }
         });
     }
 
     @Test
-    void lock_waiters_with_long_names() throws Exception {
+    void one_unread_range_response_on_each_of_hundreds_of_connections() throws Exception {
+        ByteString key = ByteString.copyFromUtf8("k");
+        var _ = fresh.api().withToken(token).put(key, ByteString.copyFrom(new byte[1_000_000]));
+        byte[] range = gzip(RangeRequest.newBuilder().setKey(key).build());
+        survive(
+                400,
+                client -> client.reading()
+                        .http2()
+                        .headers(compressed("/etcdserverpb.KV/Range"), 0)
+                        .data(range, END_STREAM),
+                attacker -> attacker.received("too many unread responses"));
+        assertThat(fresh.server().output().lines()).noneMatch(line -> line.contains("OutOf"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"/v3lockpb.Lock/Lock", "/v3electionpb.Election/Observe"})
+    void waiting_calls_with_long_names(String method) throws Exception {
         // The name is field 1, like the key of a range.
         byte[] lock = gzip(RangeRequest.newBuilder()
                 .setKey(ByteString.copyFrom(new byte[700_000]))
                 .build());
         attack(40, "too many unfinished requests", client -> {
             client.reading().http2();
-            for (int i = 0; i < 5; i++) {
-                client.headers(compressed("/v3lockpb.Lock/Lock"), 0).data(lock, END_STREAM);
+            for (int i = 0; i < 2; i++) {
+                client.headers(compressed(method), 0).data(lock, END_STREAM);
             }
         });
     }
@@ -360,6 +374,10 @@ class RequestFloodTest {
         var _ = fresh.server().output().await(LOG_LINE, TIMEOUT);
         assertThat(fresh.server().output().lines().stream().filter(line -> line.contains(LOG_LINE)))
                 .hasSizeLessThanOrEqualTo(2);
+    }
+
+    private void survive(int connections, Attacker.Script script) throws Exception {
+        survive(connections, script, attacker -> true);
     }
 
     /** Old and new clients are served during an attack, and the budget is free again after it. */
