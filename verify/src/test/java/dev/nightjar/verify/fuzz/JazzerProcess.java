@@ -117,6 +117,7 @@ final class JazzerProcess {
                 "--custom_hook_includes=" + DirectMemoryHook.CALLERS,
                 "--reproducer_path=" + directory,
                 "-artifact_prefix=" + directory + "/",
+                "-rss_limit_mb=0", // it compares the peak RSS, which a process inherits from the test JVM
                 "-max_len=" + MAX_INPUT_BYTES,
                 "-timeout=" + HANG_SECONDS,
                 "-entropic_scale_per_exec_time=1",
