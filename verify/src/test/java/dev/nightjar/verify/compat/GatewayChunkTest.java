@@ -92,7 +92,9 @@ class GatewayChunkTest {
     void a_huge_chunk_is_not_held_in_memory_for_clients_that_do_not_read() throws IOException {
         assumeTrue(fresh.kind().isNightjar(), "etcd holds the whole message for each client");
         int keys = 30;
-        var _ = fresh.api().hurry(keys, i -> ApiClient.putRequest("k" + i, MEGABYTE));
+        for (int i = 0; i < keys; i++) { // all at once they would exceed the request budget of this heap
+            var _ = fresh.api().kv().put(ApiClient.putRequest("k" + i, MEGABYTE));
+        }
         List<InputStream> watches = new ArrayList<>();
         for (int i = 0; i < 20; i++) {
             watches.add(post("/v3/watch", WATCH));
