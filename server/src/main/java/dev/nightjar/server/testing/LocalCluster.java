@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.testing;
 
+import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.StartFailure;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -49,6 +50,7 @@ public final class LocalCluster implements AutoCloseable {
     private final Path directory;
     private final Firewall firewall = new Firewall(new Random());
     private final List<LocalMember> members = new CopyOnWriteArrayList<>();
+    private final List<ClusterSettings.Place> places = new CopyOnWriteArrayList<>();
 
     private LocalCluster(ClusterSettings settings, Path directory) {
         this.settings = settings;
@@ -101,12 +103,15 @@ public final class LocalCluster implements AutoCloseable {
     private LocalMember add(ClusterSettings.Place place, String initialCluster, String state) throws StartFailure {
         int number = members.size();
         LocalMember member = new LocalMember(
-                number,
-                settings.config(name(number), directory.resolve(name(number)), place, initialCluster, state),
-                firewall,
-                settings.directory() != null);
+                number, config(number, place, initialCluster, state), firewall, settings.directory() != null);
         members.add(member);
+        places.add(place);
         return member;
+    }
+
+    private ServerConfig config(int number, ClusterSettings.Place place, String initialCluster, String state)
+            throws StartFailure {
+        return settings.config(name(number), directory.resolve(name(number)), place, initialCluster, state);
     }
 
     /** Where the members listen for clients, as URLs, in the order of their numbers. */
@@ -189,15 +194,31 @@ public final class LocalCluster implements AutoCloseable {
      * @param place from {@link ClusterSettings.Place#free}; its peer URL is what the others were told with MemberAdd
      */
     public LocalMember join(ClusterSettings.Place place) throws StartFailure {
-        String all = Stream.concat(
-                        members.stream()
-                                .filter(member -> !member.isRemoved())
-                                .map(member -> name(member.number()) + "=" + member.peerUrl()),
-                        Stream.of(name(members.size()) + "=" + place.peerUrl()))
-                .collect(Collectors.joining(","));
-        LocalMember member = add(place, all, "existing");
+        LocalMember member = add(place, initialCluster(members.size(), place), "existing");
         member.start();
         return member;
+    }
+
+    /**
+     * Starts a member that was {@link LocalMember#wipe wiped} at its old addresses, with {@code
+     * --initial-cluster-state=existing}, and waits until it serves.
+     *
+     * @throws StartFailure unless it was removed from the cluster and added again first
+     */
+    public void rejoin(int number) throws StartFailure {
+        ClusterSettings.Place place = places.get(number);
+        LocalMember member = members.get(number);
+        member.reconfigure(config(number, place, initialCluster(number, place), "existing"));
+        member.start();
+    }
+
+    private String initialCluster(int joining, ClusterSettings.Place place) {
+        return Stream.concat(
+                        members.stream()
+                                .filter(member -> member.number() != joining && !member.isRemoved())
+                                .map(member -> name(member.number()) + "=" + member.peerUrl()),
+                        Stream.of(name(joining) + "=" + place.peerUrl()))
+                .collect(Collectors.joining(","));
     }
 
     /** Stops all members, and removes their files unless the settings name a directory. */

@@ -35,6 +35,7 @@ public final class LocalDisk {
 
     private long syncNanos;
     private boolean failsNextSync;
+    private boolean frozen;
     private boolean powerless;
 
     /** @param lasting whether syncs go through to the machine's disk */
@@ -53,6 +54,11 @@ public final class LocalDisk {
         syncNanos = sync.toNanos();
     }
 
+    /** Blocks every write and sync until {@link #repair}, as {@code fsfreeze} does. Reads still work. */
+    public synchronized void freeze() {
+        frozen = true;
+    }
+
     /** The next sync fails, after which the member goes down: nobody can tell what such a disk holds. */
     public synchronized void failNextSync() {
         failsNextSync = true;
@@ -63,6 +69,7 @@ public final class LocalDisk {
         capacityBytes = Long.MAX_VALUE;
         syncNanos = 0;
         failsNextSync = false;
+        frozen = false;
         notifyAll();
     }
 
@@ -142,11 +149,23 @@ public final class LocalDisk {
 
     /** Has to be asked before every change, with the bytes by which a file grows. */
     synchronized void change(long growthBytes) throws IOException {
+        awaitThaw();
         if (powerless) {
             throw new IOException("the power is gone");
         }
         if (growthBytes > 0 && usableBytes() < growthBytes) {
             throw new IOException("No space left on device");
+        }
+    }
+
+    private synchronized void awaitThaw() throws IOException {
+        try {
+            while (frozen) {
+                wait();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("interrupted while the disk was frozen");
         }
     }
 

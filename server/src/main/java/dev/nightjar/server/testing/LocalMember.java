@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.testing;
 
+import java.nio.file.Path;
 import dev.nightjar.server.Nightjar;
 import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.Surroundings;
@@ -30,9 +31,9 @@ public final class LocalMember {
     private static final Logger LOG = LoggerFactory.getLogger(LocalMember.class);
 
     private final int number;
-    private final ServerConfig config;
-    private final Firewall firewall;
+        private final Firewall firewall;
     private final LocalDisk disk;
+    private volatile ServerConfig config;
     private volatile @Nullable Running running;
     private volatile boolean removed;
 
@@ -192,6 +193,27 @@ public final class LocalMember {
             now.server.close();
             running = null;
         }
+    }
+
+    /** Its data directory. Tests may change the files while the member is down. */
+    public Path dataDirectory() {
+        return config.member().dataDir();
+    }
+
+    /** Kills the member and deletes its data directory, as when its disk is replaced. */
+    public synchronized void wipe() {
+        kill();
+        TemporaryFiles.delete(dataDirectory());
+    }
+
+    /**
+     * Sets the bootstrap flags for later starts. They matter only if the data directory is empty.
+     *
+     * @param config differs from the current configuration in those flags only
+     */
+    void reconfigure(ServerConfig config) {
+        this.config = config;
+        removed = false;
     }
 
     @Override
