@@ -194,7 +194,7 @@ public final class LocalCluster implements AutoCloseable {
      * @param place from {@link ClusterSettings.Place#free}; its peer URL is what the others were told with MemberAdd
      */
     public LocalMember join(ClusterSettings.Place place) throws StartFailure {
-        LocalMember member = add(place, initialCluster(members.size(), place), "existing");
+        LocalMember member = add(place, initialCluster(members.size(), place, others(members.size())), "existing");
         member.start();
         return member;
     }
@@ -206,17 +206,27 @@ public final class LocalCluster implements AutoCloseable {
      * @throws StartFailure unless it was removed from the cluster and added again first
      */
     public void rejoin(int number) throws StartFailure {
+        rejoin(number, others(number));
+    }
+
+    /** The same with only the given other members in {@code --initial-cluster}, after some were removed and killed. */
+    public void rejoin(int number, List<Integer> others) throws StartFailure {
         ClusterSettings.Place place = places.get(number);
         LocalMember member = members.get(number);
-        member.reconfigure(config(number, place, initialCluster(number, place), "existing"));
+        member.reconfigure(config(number, place, initialCluster(number, place, others), "existing"));
         member.start();
     }
 
-    private String initialCluster(int joining, ClusterSettings.Place place) {
+    private List<Integer> others(int number) {
+        return members.stream()
+                .filter(member -> member.number() != number && !member.isRemoved())
+                .map(LocalMember::number)
+                .toList();
+    }
+
+    private String initialCluster(int joining, ClusterSettings.Place place, List<Integer> others) {
         return Stream.concat(
-                        members.stream()
-                                .filter(member -> member.number() != joining && !member.isRemoved())
-                                .map(member -> name(member.number()) + "=" + member.peerUrl()),
+                        others.stream().map(other -> name(other) + "=" + member(other).peerUrl()),
                         Stream.of(name(joining) + "=" + place.peerUrl()))
                 .collect(Collectors.joining(","));
     }

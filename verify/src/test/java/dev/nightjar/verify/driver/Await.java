@@ -4,6 +4,8 @@
  */
 package dev.nightjar.verify.driver;
 
+import java.util.concurrent.locks.LockSupport;
+
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -15,6 +17,8 @@ import java.util.function.BooleanSupplier;
  * and its answer is what the next one waits for.
  */
 public final class Await {
+    private static final long POLL_NANOS = Duration.ofMillis(20).toNanos();
+
     private Await() {}
 
     /** Asks until the answer is yes; fails after {@code limit}. */
@@ -27,11 +31,22 @@ public final class Await {
         }
     }
 
+    /** Like {@link #until}, at most fifty times a second, for conditions that take seconds or are cheap to test. */
+    public static void polling(String what, Duration limit, BooleanSupplier condition) {
+        until(what, limit, () -> {
+            boolean met = condition.getAsBoolean();
+            if (!met) {
+                LockSupport.parkNanos(POLL_NANOS);
+            }
+            return met;
+        });
+    }
+
     /** Calls until the server takes the call; fails after {@code limit}, and tells the last refusal. */
     public static void untilTaken(String what, Duration limit, Runnable call) {
         List<StatusRuntimeException> refusals = new ArrayList<>();
         try {
-            until(what, limit, () -> {
+            polling(what, limit, () -> {
                 try {
                     call.run();
                     return true;

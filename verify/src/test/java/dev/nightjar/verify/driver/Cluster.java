@@ -4,6 +4,8 @@
  */
 package dev.nightjar.verify.driver;
 
+import java.util.stream.Stream;
+
 import dev.nightjar.api.etcdserverpb.HashKVRequest;
 import dev.nightjar.api.etcdserverpb.HashKVResponse;
 import dev.nightjar.api.etcdserverpb.Member;
@@ -170,6 +172,14 @@ public final class Cluster implements AutoCloseable {
                 }
             }
         }
+    }
+
+    /** Launches a member whose data was deleted, as one that joins the given others. Does not wait. */
+    public void launchAsExisting(int member, List<Integer> others) {
+        String all = Stream.concat(others.stream(), Stream.of(member))
+                .map(i -> parts.get(i).name + "=" + peerUrl(i))
+                .collect(Collectors.joining(","));
+        server(member).launchWith("--initial-cluster=" + all, "--initial-cluster-state=existing");
     }
 
     /** Where the others reach a member. */

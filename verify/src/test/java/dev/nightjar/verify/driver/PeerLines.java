@@ -4,6 +4,15 @@
  */
 package dev.nightjar.verify.driver;
 
+import java.util.Arrays;
+import java.time.Duration;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.io.InputStream;
+import java.util.concurrent.locks.LockSupport;
+import java.util.Map;
+import java.util.concurrent.Semaphore;
+
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -27,6 +36,9 @@ import java.util.concurrent.CopyOnWriteArrayList;
  * </pre>
  */
 public final class PeerLines implements AutoCloseable {
+    /** Beyond this the sender sees backpressure. */
+    private static final int MAX_CHUNKS_IN_FLIGHT = 256;
+
     private final List<ServerSocket> ports = new ArrayList<>();
     private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
 
@@ -34,6 +46,8 @@ public final class PeerLines implements AutoCloseable {
 
     /** Replaced under the lock of this, where those wait who speak on a line that is cut; read by all others without. */
     private volatile Set<Way> cut = Set.of();
+
+    private final Map<Way, Duration> delays = new ConcurrentHashMap<>();
 
     private record Way(int from, int to) {}
 
@@ -63,8 +77,14 @@ public final class PeerLines implements AutoCloseable {
         cut = more;
     }
 
-    /** Makes all lines whole. */
+    /** Delays what one member sends to another, without limiting the bandwidth. */
+    public void delay(int from, int to, Duration delay) {
+        delays.put(new Way(from, to), delay);
+    }
+
+    /** Makes all lines whole and fast. */
     public synchronized void heal() {
+        delays.clear();
         cut = Set.of();
         notifyAll();
     }
@@ -116,6 +136,8 @@ public final class PeerLines implements AutoCloseable {
         try (caller;
                 Socket called = new Socket(InetAddress.getLoopbackAddress(), peerPort)) {
             sockets.add(called);
+            caller.setTcpNoDelay(true);
+            called.setTcpNoDelay(true);
             Thread answers = Thread.ofVirtual().start(() -> handOn(called, caller, back));
             handOn(caller, called, there);
             answers.join();
@@ -144,22 +166,46 @@ public final class PeerLines implements AutoCloseable {
         return -1;
     }
 
-    /** Hands on what comes from one side; its end is the end of what the other hears. */
+    /** Copies one direction of a connection, including its end or its reset. */
     private void handOn(Socket from, Socket to, Way way) {
-        byte[] bytes = new byte[64 << 10];
-        try {
-            for (int count = from.getInputStream().read(bytes);
-                    count >= 0;
-                    count = from.getInputStream().read(bytes)) {
-                awaitWhole(way);
-                to.getOutputStream().write(bytes, 0, count);
+        byte[] buffer = new byte[64 << 10];
+        Semaphore chunksInFlight = new Semaphore(MAX_CHUNKS_IN_FLIGHT);
+        try (ExecutorService writer =
+                Executors.newSingleThreadExecutor(Thread.ofVirtual().factory())) {
+            try {
+                InputStream in = from.getInputStream();
+                for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
+                    byte[] chunk = Arrays.copyOf(buffer, count);
+                    chunksInFlight.acquireUninterruptibly();
+                    writer.execute(delivery(way, to, () -> to.getOutputStream().write(chunk)));
+                    writer.execute(chunksInFlight::release);
+                }
+                writer.execute(delivery(way, to, to::shutdownOutput));
+            } catch (IOException e) {
+                writer.execute(delivery(way, to, () -> reset(to)));
+            }
+        }
+    }
+
+    @FunctionalInterface
+    private interface Write {
+        void run() throws IOException;
+    }
+
+    /** A task that runs a write once the delay has passed, counted from now, and the line is whole. */
+    private Runnable delivery(Way way, Socket to, Write write) {
+        long dueNanos = System.nanoTime() + delays.getOrDefault(way, Duration.ZERO).toNanos();
+        return () -> {
+            while (dueNanos - System.nanoTime() > 0) {
+                LockSupport.parkNanos(dueNanos - System.nanoTime());
             }
             awaitWhole(way);
-            to.shutdownOutput();
-        } catch (IOException e) {
-            awaitWhole(way);
-            reset(to); // one of the two is gone
-        }
+            try {
+                write.run();
+            } catch (IOException e) {
+                reset(to); // fails the read of the other direction, which resets the sender
+            }
+        };
     }
 
     private static void reset(Socket socket) {

@@ -4,6 +4,15 @@
  */
 package dev.nightjar.verify.fault;
 
+import java.util.EnumSet;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import java.nio.file.Path;
+import java.util.Set;
+
 import com.google.protobuf.ByteString;
 import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.testing.ClusterSettings.Place;
@@ -19,16 +28,26 @@ import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 
 /** Members in the process of the test. Used by one thread, but for {@link #endpoint}. */
-final class ClusterInProcess implements TestedCluster {
+final class ClusterInProcess implements TestedCluster, AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterInProcess.class);
     private static final Duration LIMIT = Duration.ofMinutes(3);
 
     private static final long ANSWER_SECONDS = 5;
 
     private final LocalCluster cluster;
+    private final ExecutorService starts = Executors.newCachedThreadPool();
     private Place next = Place.free();
 
     ClusterInProcess(LocalCluster cluster) {
         this.cluster = cluster;
+    }
+
+    @Override
+    public List<Integer> members() {
+        return cluster.members().stream()
+                .filter(member -> !member.isRemoved())
+                .map(LocalMember::number)
+                .toList();
     }
 
     @Override
@@ -46,7 +65,7 @@ final class ClusterInProcess implements TestedCluster {
 
     @Override
     public OptionalInt leader() {
-        return OptionalInt.of(cluster.leader());
+        return running().size() < 2 ? OptionalInt.empty() : OptionalInt.of(cluster.leader());
     }
 
     @Override
@@ -60,10 +79,11 @@ final class ClusterInProcess implements TestedCluster {
     }
 
     @Override
-    public void join() {
+    public int join() {
         try {
-            LocalMember _ = cluster.join(next);
+            LocalMember joined = cluster.join(next);
             next = Place.free();
+            return joined.number();
         } catch (StartFailure e) {
             throw new AssertionError("the new member cannot start", e);
         }
@@ -72,6 +92,105 @@ final class ClusterInProcess implements TestedCluster {
     @Override
     public boolean isRemoved(int member) {
         return cluster.member(member).isRemoved();
+    }
+
+    @Override
+    public Path dataDirectory(int member) {
+        return cluster.member(member).dataDirectory();
+    }
+
+    @Override
+    public Future<Boolean> start(int member) {
+        return launch(member, cluster.member(member)::start);
+    }
+
+    @Override
+    public Future<Boolean> rejoin(int member, List<Integer> others) {
+        return launch(member, () -> cluster.rejoin(member, others));
+    }
+
+    @FunctionalInterface
+    private interface Start {
+        void run() throws StartFailure;
+    }
+
+    private Future<Boolean> launch(int member, Start start) {
+        return starts.submit(() -> {
+            try {
+                start.run();
+                return true;
+            } catch (StartFailure e) {
+                LOG.info("member {} did not start: {}", member, e.getMessage());
+                return false;
+            }
+        });
+    }
+
+    @Override
+    public void kill(int member) {
+        cluster.member(member).kill();
+    }
+
+    @Override
+    public void stop(int member) {
+        cluster.member(member).stop();
+    }
+
+    @Override
+    public void wipe(int member) {
+        cluster.member(member).wipe();
+    }
+
+    @Override
+    public void pause(int member) {
+        cluster.member(member).pause();
+    }
+
+    @Override
+    public void cut(int from, int to) {
+        cluster.firewall().cut(from, to);
+    }
+
+    @Override
+    public void delay(int from, int to, Duration delay) {
+        cluster.firewall().delay(from, to, delay);
+    }
+
+    @Override
+    public void garble(int from, int to) {
+        cluster.firewall().drop(from, to, 0.05);
+        cluster.firewall().duplicate(from, to, 0.3);
+    }
+
+    @Override
+    public void fillDisk(int member) {
+        cluster.member(member).disk().fill();
+    }
+
+    @Override
+    public void freezeDisk(int member) {
+        cluster.member(member).disk().freeze();
+    }
+
+    @Override
+    public void slowDownDisk(int member, Duration syncLatency) {
+        cluster.member(member).disk().slowDown(syncLatency);
+    }
+
+    @Override
+    public void failNextSync(int member) {
+        cluster.member(member).disk().failNextSync();
+    }
+
+    @Override
+    public Set<Fault> faults() {
+        return EnumSet.allOf(Fault.class);
+    }
+
+    @Override
+    public void close() {
+        starts.shutdownNow();
+        starts.close();
     }
 
     @Override

@@ -4,6 +4,19 @@
  */
 package dev.nightjar.verify.fault;
 
+import java.util.concurrent.CompletableFuture;
+import java.time.Duration;
+import java.util.EnumSet;
+import java.nio.file.Files;
+import dev.nightjar.verify.driver.FreshServer;
+import java.util.concurrent.Future;
+import java.io.IOException;
+import java.nio.file.Path;
+import dev.nightjar.verify.driver.ProcessOutput;
+import dev.nightjar.verify.driver.ServerUnderTest;
+import java.util.stream.Stream;
+import java.io.UncheckedIOException;
+
 import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.verify.driver.Cluster;
@@ -32,13 +45,12 @@ final class ClusterOfProcesses implements TestedCluster {
         this.cluster = cluster;
     }
 
-    Cluster processes() {
-        return cluster;
-    }
-
-    void halt(int member) {
-        cluster.server(member).halt();
-        halted.add(member);
+    @Override
+    public List<Integer> members() {
+        return IntStream.range(0, cluster.size())
+                .filter(i -> !cluster.isRemoved(i))
+                .boxed()
+                .toList();
     }
 
     @Override
@@ -92,13 +104,104 @@ final class ClusterOfProcesses implements TestedCluster {
     }
 
     @Override
-    public void join() {
-        int _ = cluster.join();
+    public int join() {
+        return cluster.join();
     }
 
     @Override
     public boolean isRemoved(int member) {
         return cluster.isRemoved(member);
+    }
+
+    @Override
+    public Path dataDirectory(int member) {
+        return cluster.server(member).dataDirectory();
+    }
+
+    @Override
+    public Future<Boolean> start(int member) {
+        cluster.server(member).launch();
+        return serves(member);
+    }
+
+    @Override
+    public Future<Boolean> rejoin(int member, List<Integer> others) {
+        cluster.launchAsExisting(member, others);
+        return serves(member);
+    }
+
+    private Future<Boolean> serves(int member) {
+        ProcessOutput output = cluster.server(member).output();
+        return CompletableFuture.supplyAsync(
+                () -> {
+                    output.awaitLinesOr(ServerUnderTest.READY, Integer.MAX_VALUE);
+                    return output.lines().stream().anyMatch(line -> line.contains(ServerUnderTest.READY));
+                },
+                Thread::startVirtualThread);
+    }
+
+    @Override
+    public void kill(int member) {
+        cluster.server(member).kill();
+    }
+
+    @Override
+    public void stop(int member) {
+        int _ = cluster.server(member).terminate();
+    }
+
+    @Override
+    public void wipe(int member) {
+        kill(member);
+        // The directory itself may be a mount point.
+        try (Stream<Path> files = Files.list(dataDirectory(member))) {
+            files.forEach(FreshServer::deleteTree);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    @Override
+    public void pause(int member) {
+        cluster.server(member).halt();
+        halted.add(member);
+    }
+
+    @Override
+    public void cut(int from, int to) {
+        cluster.lines().orElseThrow().cut(from, to);
+    }
+
+    @Override
+    public void delay(int from, int to, Duration delay) {
+        cluster.lines().orElseThrow().delay(from, to, delay);
+    }
+
+    @Override
+    public void fillDisk(int member) {
+        cluster.disk(member).orElseThrow().fill();
+    }
+
+    @Override
+    public void freezeDisk(int member) {
+        cluster.disk(member).orElseThrow().stop();
+    }
+
+    @Override
+    public Set<Fault> faults() {
+        Set<Fault> faults = EnumSet.complementOf(EnumSet.of(Fault.LOSSY_LINKS, Fault.SLOW_DISK, Fault.FAILED_SYNC));
+        if (cluster.lines().isEmpty()) {
+            faults.removeAll(EnumSet.of(
+                    Fault.PEER_DELAY, Fault.ISOLATED, Fault.CANNOT_RECEIVE, Fault.CANNOT_SEND, Fault.ONE_LINK_CUT));
+        }
+        if (cluster.disk(0).isEmpty()) {
+            faults.removeAll(EnumSet.of(Fault.FULL_DISK, Fault.FROZEN_DISK));
+        }
+        if (!kind.isNightjar()) {
+            // etcd has other files, and lets a wiped member vote.
+            faults.removeAll(EnumSet.of(Fault.FLIPPED_BIT, Fault.WIPED_MEMBER));
+        }
+        return faults;
     }
 
     @Override

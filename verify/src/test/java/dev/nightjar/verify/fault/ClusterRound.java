@@ -4,6 +4,11 @@
  */
 package dev.nightjar.verify.fault;
 
+import java.util.HashSet;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import java.util.Set;
+
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -40,11 +45,22 @@ import java.util.function.IntConsumer;
 import java.util.random.RandomGenerator;
 
 /**
- * Some seconds in the life of a cluster: clients write, read, watch and hold leases on all members, something happens,
- * and all is well again. Then what they were told is held against what the members know. Used by one thread; the
- * clients have their own.
+ * One round of fault injection. Clients on all members write, read, watch, renew leases, take a lock and change users
+ * while one or two {@link Fault}s are injected and then ended. The round fails unless
+ *
+ * <ul>
+ *   <li>the calls are linearizable and no acknowledged write is lost;
+ *   <li>no watch has a gap, a duplicate or a reordering;
+ *   <li>no lease ends early, no two clients hold the lock, and abandoned leases expire ({@link LeaseWorkload});
+ *   <li>acknowledged auth, membership and alarm changes are visible at once ({@link AuthChangeClient}, {@link Operator});
+ *   <li>writes resume while a majority is healthy, and all members end with the same hash ({@link Recovery}).
+ * </ul>
+ *
+ * <p>Used by one thread; the clients have their own.
  */
 final class ClusterRound {
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterRound.class);
+
     private static final int CLIENTS_PER_MEMBER = 2;
 
     /** Answers to all clients before trouble, and after it. */
@@ -70,6 +86,7 @@ final class ClusterRound {
     /** After which progress is asked for again, as etcd does not answer while a watch is behind. */
     private static final Duration PATIENCE = Duration.ofMillis(200);
 
+    private final Class<?> test;
     private final TestedCluster cluster;
     private final History history;
     private final long seed;
@@ -93,8 +110,12 @@ final class ClusterRound {
 
     private final List<RevisionOrder.Answer> answers = new ArrayList<>();
 
-    /** @param history of the cluster so far; goes on with what happens here */
-    ClusterRound(TestedCluster cluster, History history, long seed) {
+    /**
+     * @param test the class that replays the seed
+     * @param history of the cluster so far; goes on with what happens here
+     */
+    ClusterRound(Class<?> test, TestedCluster cluster, History history, long seed) {
+        this.test = test;
         this.cluster = cluster;
         this.history = history;
         this.seed = seed;
@@ -104,12 +125,21 @@ final class ClusterRound {
         this.keys = new CopyOnWriteArrayList<>(List.of(prefix + "a", prefix + "b", prefix + "c", prefix + "d"));
     }
 
-    /**
-     * Lets it happen, and fails if somebody was told what does not fit.
-     *
-     * @param troubles come over the member that they are given, one after the other, and stay
-     */
-    void run(List<IntConsumer> troubles) throws InterruptedException, ExecutionException {
+    /** Injects the seed's faults under load, recovers, and fails on any violation. */
+    void run() {
+        List<Fault> faults = Fault.ofRound(seed, cluster.faults());
+        long begin = System.nanoTime();
+        history.forget();
+        try (LeaseWorkload leases = new LeaseWorkload(cluster, seed)) {
+            run(faults, leases);
+            long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begin);
+            LOG.info("seed {}: {}, {} ms, revision {}, {}", seed, faults, millis, history.revision(), leases.summary());
+        } catch (InterruptedException | ExecutionException | RuntimeException | AssertionError e) {
+            throw new AssertionError(faults + ", " + Seeds.replay(test, seed), e);
+        }
+    }
+
+    private void run(List<Fault> faults, LeaseWorkload leases) throws InterruptedException, ExecutionException {
         List<WatchClient> watchers = new ArrayList<>();
         List<Future<?>> watches = new ArrayList<>();
         try (threads) {
@@ -122,12 +152,14 @@ final class ClusterRound {
                 watchers.add(watcher);
                 watches.add(threads.submit(watcher));
             }
+            clients.add(threads.submit(this::changeUsers));
             try {
-                suffer(troubles);
+                inject(faults);
                 over = true;
                 for (Future<?> client : clients) {
                     client.get();
                 }
+                leases.verify();
                 long revision = new Recovery(cluster).awaitAgreement();
                 watchers.forEach(watcher -> watcher.finish(revision));
                 for (Future<?> watch : watches) {
@@ -141,14 +173,23 @@ final class ClusterRound {
         }
     }
 
-    private void suffer(List<IntConsumer> troubles) throws InterruptedException {
+    private void inject(List<Fault> faults) throws InterruptedException {
         awaitAnswers("before anything has happened");
-        for (IntConsumer trouble : troubles) {
-            trouble.accept(victim());
+        Set<Integer> unhealthy = new HashSet<>();
+        for (Fault fault : faults) {
+            if (cluster.running().isEmpty()) {
+                break;
+            }
+            unhealthy.addAll(fault.inject(cluster, victim(), random));
             answered.drainPermits();
             goOnFor(random.nextInt(2 << random.nextInt(MOST_ANSWERS_IN_TROUBLE_LOG2)));
             // Who asks a member only now must not be told what was true when it halted.
             members.forEach(this::useRegisters);
+        }
+        // The other rounds end their faults at a random stage of the failover.
+        if (unhealthy.size() == 1 && random.nextInt(3) > 0) {
+            new Recovery(cluster).awaitWritesOfMajority(cluster.others(unhealthy.iterator().next()));
+            goOnFor(random.nextInt(MOST_ANSWERS));
         }
         cluster.recover();
         new Recovery(cluster).awaitWrites();
@@ -181,7 +222,7 @@ final class ClusterRound {
         clients.add(threads.submit(() -> {
             for (int life = 0; !over; life++) {
                 try (ApiClient api = new ApiClient(cluster.endpoint(member))) {
-                    if (life == 0 || answers(api)) {
+                    if (life == 0 || Calls.isAvailable(api)) {
                         RegisterClient client =
                                 new RegisterClient(api, own, "%d.%d.".formatted(number, life), keys).telling(ledger);
                         while (!over && client.step()) {
@@ -193,19 +234,6 @@ final class ClusterRound {
                 }
             }
         }));
-    }
-
-    /** Whether a member has a majority with it. The question changes nothing, so it may be asked again and again. */
-    private static boolean answers(ApiClient api) {
-        try {
-            var _ = api.kv()
-                    .withWaitForReady()
-                    .withDeadlineAfter(MOST_MILLIS, TimeUnit.MILLISECONDS)
-                    .range(RangeRequest.newBuilder().setKey(ApiClient.ZERO).build());
-            return true;
-        } catch (StatusRuntimeException e) {
-            return false;
-        }
     }
 
     private void renewKeysAfterSomeLosses() {
@@ -227,9 +255,18 @@ final class ClusterRound {
         for (int life = 0; !over; life++) {
             try (ApiClient api = new ApiClient(cluster.endpoint(member))) {
                 LeaseClient client = new LeaseClient(api, "%d.%d.%d.".formatted(seed, member, life));
-                while (!over && answers(api) && client.step()) {
+                while (!over && Calls.isAvailable(api) && client.step()) {
                     // goes on
                 }
+            }
+        }
+    }
+
+    private void changeUsers() {
+        List<String> endpoints = members.stream().map(cluster::endpoint).toList();
+        try (AuthChangeClient client = new AuthChangeClient(endpoints, Seeds.generator(seed, 4000))) {
+            for (int step = 0; !over; step++) {
+                client.step(seed + "." + step);
             }
         }
     }

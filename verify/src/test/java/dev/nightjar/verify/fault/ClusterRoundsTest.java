@@ -20,13 +20,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Three members in this process, and one trouble after the other: nobody is told what does not fit. No write that was
- * acknowledged is lost, no read is old, no watch has a gap or a repeat, and in the end all members hold the same.
- *
- * <p>{@code -Dnightjar.rounds=200} makes more of it. A round that fails says its own seed, with which it comes first.
+ * {@link ClusterRound}s on three members in this JVM. {@code -Dnightjar.rounds=200} runs more of them. A failed round
+ * prints the seed that replays it.
  */
 class ClusterRoundsTest {
-    private static final Logger LOG = LoggerFactory.getLogger(ClusterRoundsTest.class);
     private static final int ROUNDS_OF_CLUSTER = 5;
 
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 8);
@@ -34,7 +31,7 @@ class ClusterRoundsTest {
     private final long firstSeed = Seeds.seed();
 
     @Test
-    @Timeout(value = 60, unit = TimeUnit.MINUTES)
+    @Timeout(value = 120, unit = TimeUnit.MINUTES)
     void whatever_happens_all_that_clients_are_told_fits_one_history() throws Exception {
         long end = firstSeed + ROUNDS;
         for (long seed = firstSeed; seed < end; seed = nextCluster(seed)) {
@@ -55,42 +52,15 @@ class ClusterRoundsTest {
         ClusterSettings settings = ClusterSettings.of(3)
                 .with("election-timeout", "" + ClusterRound.ELECTION_MILLIS)
                 .with("snapshot-count", hasShortLog(firstSeed) ? "50" : "2000")
+                .with("quota-backend-bytes", "" + Operator.QUOTA_BYTES)
+                .with("max-request-bytes", "" + Operator.MAX_REQUEST_BYTES)
                 .with("strict-reconfig-check", "false"); // it wants members to be well for seconds
         History history = new History();
-        try (LocalCluster cluster = LocalCluster.start(settings)) {
+        try (LocalCluster members = LocalCluster.start(settings);
+                ClusterInProcess cluster = new ClusterInProcess(members)) {
             for (long seed = firstSeed; seed < endSeed; seed++) {
-                history.forget();
-                List<Trouble> troubles = troubles(seed);
-                long begin = System.nanoTime();
-                try {
-                    RandomGenerator random = Seeds.generator(seed, -3);
-                    List<IntConsumer> strikes = troubles.stream()
-                            .map(trouble -> (IntConsumer) victim -> trouble.strike(cluster, victim, random))
-                            .toList();
-                    new ClusterRound(new ClusterInProcess(cluster), history, seed).run(strikes);
-                } catch (Exception | AssertionError e) {
-                    throw new AssertionError(troubles + ", " + Seeds.replay(ClusterRoundsTest.class, seed), e);
-                }
-                LOG.info(
-                        "seed {}: {}, {} ms, revision {}",
-                        seed,
-                        troubles,
-                        TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begin),
-                        history.revision());
+                new ClusterRound(ClusterRoundsTest.class, cluster, history, seed).run();
             }
         }
-    }
-
-    /** One or two. */
-    private static List<Trouble> troubles(long seed) {
-        RandomGenerator random = Seeds.generator(seed, -2);
-        List<Trouble> troubles = new ArrayList<>();
-        List<Trouble> all = List.of(Trouble.values());
-        int count = 1 + random.nextInt(2);
-        for (int i = 0; i < count; i++) {
-            troubles.add(all.get(random.nextInt(all.size())));
-        }
-        troubles.sort(Comparator.comparing(trouble -> trouble != Trouble.SWAP_OF_MEMBERS));
-        return troubles;
     }
 }

@@ -49,10 +49,8 @@ final class LeaseClient {
             requireKey(key, false);
             return true;
         } catch (StatusRuntimeException e) {
-            return switch (e.getStatus().getCode()) {
-                case UNAVAILABLE, CANCELLED, DEADLINE_EXCEEDED, INTERNAL, UNKNOWN, RESOURCE_EXHAUSTED -> false;
-                default -> throw new AssertionError("refused for " + key.toStringUtf8(), e);
-            };
+            Calls.requireTransient(e);
+            return false;
         }
     }
 

@@ -103,7 +103,7 @@ class MembershipWalkTest {
         boolean asLearner = random.nextBoolean();
         boolean killed = random.nextBoolean();
         ApiClient api = cluster.api(any(cluster));
-        long id = MemberSwap.add(api, cluster.nextPeerUrl(), asLearner);
+        long id = Operator.add(api, cluster.nextPeerUrl(), asLearner);
         int joining = cluster.prepareToJoin();
         if (killed) {
             cluster.server(joining).launch();
@@ -112,7 +112,7 @@ class MembershipWalkTest {
         }
         cluster.finishJoining(joining);
         if (asLearner) {
-            MemberSwap.promote(api, id);
+            Operator.promote(api, id);
         }
         return "member " + joining + " came" + (asLearner ? " as a learner" : "") + (killed ? " and was killed" : "");
     }
@@ -133,7 +133,7 @@ class MembershipWalkTest {
                 .orElseThrow();
         boolean led = cluster.leader() == leaving;
         boolean killed = random.nextBoolean();
-        MemberSwap.remove(cluster.api(staying), cluster.peerUrl(leaving));
+        Operator.remove(cluster.api(staying), cluster.peerUrl(leaving));
         if (killed) {
             cluster.server(leaving).kill();
             cluster.server(leaving).launch();

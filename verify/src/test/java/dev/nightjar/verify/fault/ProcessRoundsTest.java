@@ -26,14 +26,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Three members as processes, and one trouble after the other: nobody is told what does not fit. No write that was
- * acknowledged is lost, no read is old, no watch has a gap or a repeat, and in the end all members hold the same.
- *
- * <p>{@code -Dnightjar.rounds=50} makes more of it. A round that fails says its own seed, with which it comes first.
+ * {@link ClusterRound}s on three processes. {@code -Dnightjar.rounds=50} runs more of them. A failed round prints the seed
+ * that replays it.
  */
 @OnEveryServer(Members.ONE)
 class ProcessRoundsTest {
-    private static final Logger LOG = LoggerFactory.getLogger(ProcessRoundsTest.class);
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 4);
     private static final int MEMBERS = 3;
 
@@ -43,6 +40,8 @@ class ProcessRoundsTest {
         "--snapshot-count=100", // so that who was away needs a snapshot
         "--snapshot-catchup-entries=10",
         "--strict-reconfig-check=false", // it wants members to be well for seconds
+        "--quota-backend-bytes=" + Operator.QUOTA_BYTES,
+        "--max-request-bytes=" + Operator.MAX_REQUEST_BYTES,
         "--watch-progress-notify-interval=200ms",
         "-Dnightjar.test.segment-bytes=65536"
     };
@@ -57,51 +56,18 @@ class ProcessRoundsTest {
     }
 
     @Test
-    @Timeout(value = 60, unit = TimeUnit.MINUTES)
+    @Timeout(value = 120, unit = TimeUnit.MINUTES)
     void whatever_happens_all_that_clients_are_told_fits_one_history() throws Exception {
         try (Cluster processes = Cluster.startBreakable(kind, directory, MEMBERS, FLAGS)) {
             ClusterOfProcesses cluster = new ClusterOfProcesses(kind, processes);
             for (long seed = firstSeed; seed < firstSeed + ROUNDS; seed++) {
-                round(cluster, seed);
+                if (Seeds.generator(seed, -3).nextInt(3) == 0) {
+                    compact(cluster);
+                }
+                new ClusterRound(ProcessRoundsTest.class, cluster, history, seed).run();
             }
         }
         FreshServer.deleteTree(directory);
-    }
-
-    private void round(ClusterOfProcesses cluster, long seed) throws Exception {
-        RandomGenerator random = Seeds.generator(seed, -2);
-        List<ProcessTrouble> troubles = troubles(seed, random);
-        long begin = System.nanoTime();
-        try {
-            if (random.nextInt(3) == 0) {
-                compact(cluster);
-            }
-            history.forget();
-            List<IntConsumer> strikes = troubles.stream()
-                    .map(trouble -> (IntConsumer) victim -> trouble.strike(cluster, victim))
-                    .toList();
-            new ClusterRound(cluster, history, seed).run(strikes);
-        } catch (Exception | AssertionError e) {
-            throw new AssertionError(troubles + ", " + Seeds.replay(ProcessRoundsTest.class, seed), e);
-        }
-        LOG.info(
-                "seed {}: {}, {} ms, revision {}",
-                seed,
-                troubles,
-                TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begin),
-                history.revision());
-    }
-
-    /** Each has its turn, and a third of the time another one comes on top. */
-    private static List<ProcessTrouble> troubles(long seed, RandomGenerator random) {
-        ProcessTrouble[] all = ProcessTrouble.values();
-        List<ProcessTrouble> troubles = new ArrayList<>();
-        troubles.add(all[Math.floorMod(seed, all.length)]);
-        if (random.nextInt(3) == 0) {
-            troubles.add(all[random.nextInt(all.length)]);
-        }
-        Collections.sort(troubles);
-        return troubles;
     }
 
     /** All that the rounds before have left. */

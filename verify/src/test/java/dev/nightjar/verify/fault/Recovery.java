@@ -4,6 +4,10 @@
  */
 package dev.nightjar.verify.fault;
 
+import dev.nightjar.api.etcdserverpb.AlarmType;
+import java.util.concurrent.TimeUnit;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
@@ -20,6 +24,9 @@ import java.util.Set;
 record Recovery(TestedCluster cluster) {
     private static final Duration LIMIT = Duration.ofSeconds(60);
 
+    /** A few election timeouts are enough; the rest is for a busy machine. */
+    private static final Duration FAILOVER_LIMIT = Duration.ofMillis(20L * ClusterRound.ELECTION_MILLIS);
+
     /** Until each member takes a write again, which after a full disk needs somebody who ends the alarm. */
     void awaitWrites() {
         for (int member : cluster.running()) {
@@ -30,16 +37,41 @@ record Recovery(TestedCluster cluster) {
     }
 
     private static void write(ApiClient api) {
-        AlarmRequest list = AlarmRequest.getDefaultInstance();
-        for (AlarmMember alarm : api.maintenance().alarm(list).getAlarmsList()) {
+        assertThat(alarms(api)).as("alarms").noneMatch(alarm -> alarm.getAlarm() == AlarmType.CORRUPT);
+        int _ = disarm(api, AlarmType.NOSPACE);
+        long _ = api.put(ByteString.copyFromUtf8("recovered"), ByteString.EMPTY);
+    }
+
+    /** Fails unless writes through each of these members succeed soon, while the faults of the others last. */
+    void awaitWritesOfMajority(List<Integer> healthy) {
+        for (int member : healthy) {
+            Await.untilTaken("a write on member " + member + " of the healthy majority", FAILOVER_LIMIT, () -> {
+                try (ApiClient api = new ApiClient(cluster.endpoint(member))) {
+                    var _ = api.kv()
+                            .withDeadlineAfter(Calls.DEADLINE_MILLIS, TimeUnit.MILLISECONDS)
+                            .put(ApiClient.putRequest("majority", ByteString.EMPTY));
+                }
+            });
+        }
+    }
+
+    static List<AlarmMember> alarms(ApiClient api) {
+        return api.maintenance().alarm(AlarmRequest.getDefaultInstance()).getAlarmsList();
+    }
+
+    /** Disarms the alarms of a type and returns their number. */
+    static int disarm(ApiClient api, AlarmType type) {
+        List<AlarmMember> raised =
+                alarms(api).stream().filter(alarm -> alarm.getAlarm() == type).toList();
+        for (AlarmMember alarm : raised) {
             var _ = api.maintenance()
                     .alarm(AlarmRequest.newBuilder()
                             .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
-                            .setAlarm(alarm.getAlarm())
+                            .setAlarm(type)
                             .setMemberID(alarm.getMemberID())
                             .build());
         }
-        long _ = api.put(ByteString.copyFromUtf8("recovered"), ByteString.EMPTY);
+        return raised.size();
     }
 
     /** Until all members have the same keys with the same history; returns its revision. */

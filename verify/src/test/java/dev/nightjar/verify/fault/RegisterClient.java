@@ -200,12 +200,8 @@ final class RegisterClient {
     }
 
     private static boolean unanswered(StatusRuntimeException e) {
-        return switch (e.getStatus().getCode()) {
-            // Of a full disk, which also refuses what was on its way already.
-            case RESOURCE_EXHAUSTED -> false;
-            case UNAVAILABLE, CANCELLED, DEADLINE_EXCEEDED, INTERNAL, UNKNOWN -> false;
-            default -> throw new AssertionError("refused", e);
-        };
+        Calls.requireTransient(e);
+        return false;
     }
 
     private void note(String key, RegisterCall call) {

@@ -4,6 +4,15 @@
  */
 package dev.nightjar.verify.fault;
 
+import java.util.HashMap;
+import java.util.Map;
+import java.nio.file.NoSuchFileException;
+import java.util.random.RandomGenerator;
+import java.io.UncheckedIOException;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.base.Throwables;
+import com.google.common.primitives.Bytes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -45,6 +54,47 @@ final class StoreDamage {
         }
         if (found == 0) {
             throw new IllegalArgumentException(value + " is not in the files of " + dataDirectory);
+        }
+    }
+
+    /** Whether a segment holds these bytes. */
+    static boolean contains(Path dataDirectory, byte[] value) {
+        return !find(dataDirectory, value).isEmpty();
+    }
+
+    /** Flips one bit of a value in place and leaves the checksums as they are. The member may be running. */
+    static void flipBit(Path dataDirectory, byte[] value, RandomGenerator random) {
+        int index = random.nextInt(value.length);
+        byte flipped = (byte) (value[index] ^ (1 << random.nextInt(Byte.SIZE)));
+        Map<Path, Integer> offsets = find(dataDirectory, value);
+        assertThat(offsets).as("segments that hold the value").isNotEmpty();
+        offsets.forEach((segment, offset) -> {
+            try (FileChannel file = FileChannel.open(segment, StandardOpenOption.WRITE)) {
+                file.write(ByteBuffer.wrap(new byte[] {flipped}), offset + index);
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
+    }
+
+    /** The offset of a value in each segment that holds it. */
+    private static Map<Path, Integer> find(Path dataDirectory, byte[] value) {
+        while (true) {
+            try {
+                Map<Path, Integer> offsets = new HashMap<>();
+                for (Path segment : segments(dataDirectory)) {
+                    int offset = Bytes.indexOf(Files.readAllBytes(segment), value);
+                    if (offset >= 0) {
+                        offsets.put(segment, offset);
+                    }
+                }
+                return offsets;
+            } catch (IOException | UncheckedIOException e) {
+                // A running member may delete a file between the listing and the read.
+                if (!(Throwables.getRootCause(e) instanceof NoSuchFileException) || !Files.exists(dataDirectory)) {
+                    throw new AssertionError("cannot read the segments of " + dataDirectory, e);
+                }
+            }
         }
     }
 

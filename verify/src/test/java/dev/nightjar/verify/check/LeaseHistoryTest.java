@@ -1,0 +1,94 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.check;
+
+import org.junit.jupiter.api.Test;
+import java.util.concurrent.TimeUnit;
+import static org.assertj.core.api.Assertions.assertThat;
+
+class LeaseHistoryTest {
+    /** The clock wraps around during each test. */
+    private static final long ORIGIN = Long.MAX_VALUE - TimeUnit.SECONDS.toNanos(2);
+
+    private final LeaseHistory history = new LeaseHistory(ORIGIN);
+
+    private static long at(long millis) {
+        return ORIGIN + TimeUnit.MILLISECONDS.toNanos(millis);
+    }
+
+    @Test
+    void a_lease_may_end_once_its_ttl_has_passed_since_the_last_renewal_was_sent() {
+        history.renewed(1, at(0), 5);
+        history.renewed(1, at(3000), 5);
+        history.ended(1, at(8000));
+
+        assertThat(history.violations()).isEmpty();
+        assertThat(history.expirations()).isOne();
+    }
+
+    @Test
+    void the_first_observation_of_the_end_counts() {
+        history.renewed(1, at(3000), 5);
+        history.ended(1, at(7900));
+        history.ended(1, at(9000));
+
+        assertThat(history.violations()).containsExactly("lease 1 ended 100 ms early, at 7900 ms");
+    }
+
+    @Test
+    void a_renewal_that_is_acknowledged_after_the_end_is_a_violation() {
+        history.renewed(1, at(0), 5);
+        history.ended(1, at(5000));
+        history.renewed(1, at(5100), 5);
+
+        assertThat(history.violations()).hasSize(1);
+    }
+
+    @Test
+    void a_revocation_excuses_only_a_later_end() {
+        history.renewed(1, at(0), 5);
+        history.revoking(1, at(1000));
+        history.ended(1, at(1001));
+        history.renewed(2, at(0), 5);
+        history.ended(2, at(900));
+        history.revoking(2, at(1000));
+
+        assertThat(history.violations()).containsExactly("lease 2 ended 100 ms early, at 900 ms");
+    }
+
+    @Test
+    void the_lock_may_change_hands_after_a_revocation_or_the_ttl() {
+        history.renewed(1, at(0), 5);
+        history.locked(1, at(10));
+        history.revoking(1, at(1000));
+        history.renewed(2, at(0), 5);
+        history.locked(2, at(1010));
+        history.renewed(3, at(4000), 5);
+        history.locked(3, at(5000));
+
+        assertThat(history.violations()).isEmpty();
+        assertThat(history.acquisitions()).isEqualTo(3);
+    }
+
+    @Test
+    void two_holders_with_guaranteed_leases_are_a_violation() {
+        history.renewed(1, at(0), 5);
+        history.locked(1, at(10));
+        history.renewed(2, at(1000), 5);
+        history.locked(2, at(4999));
+
+        assertThat(history.violations()).containsExactly("leases 1 and 2 both held the lock at 4999 ms");
+    }
+
+    @Test
+    void a_lock_response_that_arrives_after_the_ttl_grants_nothing() {
+        history.renewed(1, at(0), 2);
+        history.locked(1, at(4000));
+        history.renewed(2, at(2000), 5);
+        history.locked(2, at(3000));
+
+        assertThat(history.violations()).isEmpty();
+    }
+}

@@ -1,0 +1,89 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fault;
+
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.api.etcdserverpb.AuthGrpc;
+import dev.nightjar.api.etcdserverpb.AuthRoleAddRequest;
+import dev.nightjar.api.etcdserverpb.AuthRoleDeleteRequest;
+import dev.nightjar.api.etcdserverpb.AuthRoleListRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserDeleteRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserGetRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserGrantRoleRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserListRequest;
+import java.util.List;
+import java.util.random.RandomGenerator;
+import io.grpc.StatusRuntimeException;
+import java.util.concurrent.TimeUnit;
+import dev.nightjar.api.authpb.UserAddOptions;
+import static org.assertj.core.api.Assertions.assertThat;
+
+/**
+ * Changes users and roles through random members, and checks that each acknowledged change is visible at once through
+ * another random member. Not thread-safe.
+ */
+final class AuthChangeClient implements AutoCloseable {
+    private final List<ApiClient> members;
+    private final RandomGenerator random;
+
+    AuthChangeClient(List<String> endpoints, RandomGenerator random) {
+        this.members = endpoints.stream().map(ApiClient::new).toList();
+        this.random = random;
+    }
+
+    /**
+     * Creates a user and a role, changes them and deletes them. Gives up at the first call whose outcome is unknown.
+     *
+     * @param name not used before
+     */
+    void step(String name) {
+        try {
+            // Each change also depends on the one before it, and is refused if that is not visible.
+            var _ = any().roleAdd(AuthRoleAddRequest.newBuilder().setName(name).build());
+            assertThat(roles()).as("roles after RoleAdd").contains(name);
+            var _ = any().userAdd(AuthUserAddRequest.newBuilder()
+                    .setName(name)
+                    .setOptions(UserAddOptions.newBuilder().setNoPassword(true))
+                    .build());
+            var _ = any().userGrantRole(AuthUserGrantRoleRequest.newBuilder()
+                    .setUser(name)
+                    .setRole(name)
+                    .build());
+            assertThat(rolesOf(name)).as("roles after UserGrantRole").containsExactly(name);
+            var _ = any().roleDelete(
+                            AuthRoleDeleteRequest.newBuilder().setRole(name).build());
+            assertThat(rolesOf(name)).as("roles after RoleDelete").isEmpty();
+            var _ = any().userDelete(
+                            AuthUserDeleteRequest.newBuilder().setName(name).build());
+            assertThat(any().userList(AuthUserListRequest.getDefaultInstance()).getUsersList())
+                    .as("users after UserDelete")
+                    .doesNotContain(name);
+        } catch (StatusRuntimeException e) {
+            Calls.requireTransient(e);
+        }
+    }
+
+    private List<String> roles() {
+        return any().roleList(AuthRoleListRequest.getDefaultInstance()).getRolesList();
+    }
+
+    private List<String> rolesOf(String user) {
+        return any().userGet(AuthUserGetRequest.newBuilder().setName(user).build())
+                .getRolesList();
+    }
+
+    private AuthGrpc.AuthBlockingStub any() {
+        return members.get(random.nextInt(members.size()))
+                .auth()
+                .withWaitForReady()
+                .withDeadlineAfter(Calls.DEADLINE_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    @Override
+    public void close() {
+        members.forEach(ApiClient::close);
+    }
+}
