@@ -166,8 +166,7 @@ final class TxnReplies {
 
     private static KeyValue keyValue(KvView kv, boolean keyOnly) {
         try {
-            int length = keyOnly ? kv.encodedLengthWithoutValue() : kv.encodedLength();
-            return ProtoParser.parse(KeyValue.parser(), kv.encoded().limit(length));
+            return ProtoParser.parse(KeyValue.parser(), keyOnly ? kv.encodedWithoutValue() : kv.encoded());
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalStateException("the store holds a key-value that cannot be read", e);
         }

@@ -186,12 +186,17 @@ public final class Compaction implements RecordStore.Owner {
      *
      * @param thorough whether to rewrite files for little gain too, not only those that are half dead
      * @return whether to go on
-     * @throws dev.nightjar.core.storage.CorruptStoreException if a file that is to be copied is damaged
+     * @throws java.io.UncheckedIOException if a file that is to be copied is corrupt
      * @throws IOException if new files cannot be written; nothing is lost, and the work may be tried again
      */
     public synchronized boolean packStep(boolean thorough) throws IOException {
         this.thorough = thorough;
         return !ended && (image != null || imageWaits || tellPlaces() || records.packStep(this));
+    }
+
+    /** See {@link RecordStore#scrubStep}. The monitor keeps merges and snapshot installs from deleting the file. */
+    public synchronized int scrubStep() throws IOException {
+        return ended ? 0 : records.scrubStep();
     }
 
     // ---- the image: what it says of places and of what is forgotten must be of one moment

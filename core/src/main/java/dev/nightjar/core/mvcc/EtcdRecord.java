@@ -9,6 +9,7 @@ import dev.nightjar.core.storage.StoredRecord;
 import dev.nightjar.core.storage.Varint;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A change in the form in which etcd stores it. Immutable; any thread; valid as long as it is held.
@@ -28,6 +29,7 @@ public final class EtcdRecord {
     private final long revision;
     private final int sub;
     private final boolean tombstone;
+    private final @Nullable StoredRecord record;
 
     // The parts: from the start to the lease, from the value to the end, from the lease to the value.
     private final MemorySegment memory;
@@ -37,6 +39,7 @@ public final class EtcdRecord {
     private final long end;
 
     EtcdRecord(StoredRecord change) {
+        record = change;
         revision = change.revision();
         sub = change.sub();
         tombstone = change.type() == RecordType.TOMBSTONE;
@@ -50,6 +53,7 @@ public final class EtcdRecord {
 
     /** What etcd writes when it raises the revision without a change: a put of nothing. */
     EtcdRecord(long raisedRevision) {
+        record = null;
         revision = raisedRevision;
         sub = 0;
         tombstone = false;
@@ -89,6 +93,13 @@ public final class EtcdRecord {
         next = copy(start, leaseStart, to, next);
         next = copy(valueStart, end, to, next);
         copy(leaseStart, valueStart, to, next);
+        verify();
+    }
+
+    private void verify() {
+        if (record != null) {
+            record.verifyBody(0, record.bodyLength());
+        }
     }
 
     private long copy(long from, long to, MemorySegment target, long at) {
@@ -101,6 +112,7 @@ public final class EtcdRecord {
         parts.part(memory, start, leaseStart);
         parts.part(memory, valueStart, end);
         parts.part(memory, leaseStart, valueStart);
+        verify();
     }
 
     /** Takes a part of a value. */

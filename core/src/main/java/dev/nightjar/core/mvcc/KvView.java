@@ -15,7 +15,7 @@ import java.nio.ByteBuffer;
  * thread; stays valid as long as it is held, also after compaction.
  *
  * <p>Field order of the encoded message: key, create_revision, mod_revision, version, lease (if not 0), value (if not
- * empty). Numbers are decoded when they are asked for.
+ * empty). Numbers are decoded when they are asked for. Every method that exposes the value verifies its checksum.
  */
 public final class KvView {
 
@@ -23,6 +23,7 @@ public final class KvView {
     private static final byte TAG_VERSION = 0x20;
     private static final byte TAG_LEASE = 0x30;
 
+    private final StoredRecord record;
     private final MemorySegment memory;
     private final long start;
     private final long modRevision;
@@ -31,6 +32,7 @@ public final class KvView {
     private final int length;
 
     KvView(StoredRecord record) {
+        this.record = record;
         this.memory = record.memory();
         this.start = record.bodyOffset();
         this.modRevision = record.revision();
@@ -88,12 +90,18 @@ public final class KvView {
         return slice(0, length);
     }
 
+    /** The same without the value field. */
+    public ByteBuffer encodedWithoutValue() {
+        return slice(0, prefixLength);
+    }
+
     /** Copies the first {@code count} bytes of the encoded KeyValue into {@code target} from {@code offset} on. */
     public void copyEncoded(byte[] target, int offset, int count) {
         if (count > length) {
             throw new IndexOutOfBoundsException(count + " of " + length + " bytes");
         }
         MemorySegment.copy(memory, ValueLayout.JAVA_BYTE, start, target, offset, count);
+        record.verifyBody(0, count);
     }
 
     /** Compares values as unsigned bytes. */
@@ -103,6 +111,8 @@ public final class KvView {
         long from = start + length - mine;
         long otherFrom = other.start + other.length - others;
         long at = MemorySegment.mismatch(memory, from, from + mine, other.memory, otherFrom, otherFrom + others);
+        record.verifyBody(length - mine, (int) (at < 0 ? mine : Math.min(at + 1, mine)));
+        other.record.verifyBody(other.length - others, (int) (at < 0 ? others : Math.min(at + 1, others)));
         if (at < 0 || at == mine || at == others) {
             return Integer.compare(mine, others);
         }
@@ -119,10 +129,12 @@ public final class KvView {
         for (int i = 0; i < Long.BYTES; i++) {
             head = head << Byte.SIZE | (i < valueLength ? memory.get(ValueLayout.JAVA_BYTE, from + i) & 0xff : 0);
         }
+        record.verifyBody(length - valueLength, Math.min(Long.BYTES, valueLength));
         return head ^ Long.MIN_VALUE;
     }
 
     private ByteBuffer slice(int from, int count) {
+        record.verifyBody(from, count);
         return memory.asSlice(start + from, count).asByteBuffer().asReadOnlyBuffer();
     }
 

@@ -4,10 +4,12 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.RecordStore;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -224,6 +226,11 @@ public final class MvccStore implements AutoCloseable {
      */
     public Compaction compaction() {
         return state.compaction();
+    }
+
+    /** Completes with the first corruption found in the files; see {@link RecordStore#corruption}. */
+    public CompletableFuture<CorruptStoreException> corruption() {
+        return state.records().corruption();
     }
 
     /** What watchers read of the history. */

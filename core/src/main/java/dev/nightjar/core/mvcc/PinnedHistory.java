@@ -71,11 +71,7 @@ public final class PinnedHistory implements AutoCloseable {
     /** Begins a walk, which fails at a damaged record. */
     public Walk walk() {
         KeptChanges changes = new KeptChanges(
-                store,
-                log.checkingCursor(0, state.revision()),
-                state.compactedRevision(),
-                state.compactedRevision(),
-                true);
+                store, log.cursor(0, state.revision()), state.compactedRevision(), state.compactedRevision(), true);
         return () -> changes.isDone() ? null : changes.next();
     }
 

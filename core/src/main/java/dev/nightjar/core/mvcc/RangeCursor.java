@@ -65,9 +65,12 @@ public final class RangeCursor implements LongRead {
     private long restBytes;
 
     // The key-value that is being copied.
-    private MemorySegment part = MemorySegment.NULL;
-    private long partAt;
-    private long partEnd;
+    private @Nullable StoredRecord part;
+    private int partAt;
+    private int partEnd;
+
+    /** How many of the next records may have been read ahead, and so verified, before a wait for the client. */
+    private int staleRecords;
 
     private long copiedBytes;
 
@@ -295,19 +298,22 @@ public final class RangeCursor implements LongRead {
             at = copyNext(out, at, end);
         }
         copiedBytes += at;
+        staleRecords = RecordSource.Kept.AHEAD;
         target.position(target.position() + (int) at);
     }
 
     /** Copies what is left of a record that had no room in the piece before. */
     private long copyPart(MemorySegment out, long end) {
-        if (partAt == partEnd) {
+        StoredRecord record = part;
+        if (record == null) {
             return 0;
         }
-        long count = Math.min(end, partEnd - partAt);
-        MemorySegment.copy(part, partAt, out, 0, count);
+        int count = (int) Math.min(end, partEnd - partAt);
+        MemorySegment.copy(record.memory(), record.bodyOffset() + partAt, out, 0, count);
+        record.verifyBody(partAt, count);
         partAt += count;
         if (partAt == partEnd) {
-            part = MemorySegment.NULL; // lets go of the file
+            part = null; // lets go of the file
         }
         return count;
     }
@@ -321,14 +327,16 @@ public final class RangeCursor implements LongRead {
         int length = records.length();
         out.set(ValueLayout.JAVA_BYTE, start, tag);
         long at = Varint.write(out, start + 1, length);
-        MemorySegment memory = record.memory();
-        long from = record.bodyOffset();
-        long count = Math.min(end - at, length);
-        MemorySegment.copy(memory, from, out, at, count);
+        int count = (int) Math.min(end - at, length);
+        MemorySegment.copy(record.memory(), record.bodyOffset(), out, at, count);
+        if (staleRecords > 0 || !record.isVerifiedOnRead()) {
+            record.verifyBody(0, count);
+            staleRecords--;
+        }
         if (count < length) {
-            part = memory;
-            partAt = from + count;
-            partEnd = from + length;
+            part = record;
+            partAt = count;
+            partEnd = length;
         }
         return at + count;
     }

@@ -33,7 +33,7 @@ sealed interface RecordSource {
          * Records that are looked up and measured together, before the first is copied: so the processor fetches them
          * side by side, and none waits for another to come into the cache. That halves what a long range costs.
          */
-        private static final int AHEAD = 16;
+        static final int AHEAD = 16;
 
         private final PlaceTables tables;
         private final long[] places;
@@ -88,7 +88,7 @@ sealed interface RecordSource {
         private final RangeQuery query;
         private final KeyScan scan;
         private long left;
-        private int[] lengths = {};
+        private int length;
         private int at;
         private RecordStore.@Nullable Places places;
 
@@ -115,6 +115,7 @@ sealed interface RecordSource {
                 StoredRecord record = RangeWalk.record(current, scan.place(at++));
                 if (query.filter().accepts(record)) {
                     left--;
+                    length = query.keysOnly() ? record.prefixLength() : record.bodyLength();
                     return record;
                 }
             }
@@ -124,7 +125,7 @@ sealed interface RecordSource {
 
         @Override
         public int length() {
-            return lengths[at - 1];
+            return length;
         }
 
         /** Records that have not come yet. */
@@ -155,10 +156,6 @@ sealed interface RecordSource {
                 store.lock().unlockRead(stamp);
             }
             places = current;
-            if (lengths.length < scan.size()) {
-                lengths = new int[scan.size()];
-            }
-            scan.lengths(current, query.keysOnly(), lengths);
         }
     }
 }

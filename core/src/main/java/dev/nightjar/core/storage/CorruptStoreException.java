@@ -7,7 +7,7 @@ package dev.nightjar.core.storage;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** Stored bytes are not what was written. The store is not opened; a member gets a snapshot from the others. */
+/** Stored bytes are not what was written. The store does not open, and a running member stops. */
 public class CorruptStoreException extends IOException {
     private static final long serialVersionUID = 1L;
     private final String file;

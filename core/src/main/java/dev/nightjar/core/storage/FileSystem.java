@@ -93,15 +93,6 @@ public interface FileSystem {
         /** Cuts the file, or lengthens it with zeros, for which the disk need not have room yet. */
         void setSize(long bytes) throws IOException;
 
-        /**
-         * A number that is another one after each write to the file, for a copy of it, and after each start of the
-         * machine: while it stays the same, the file is what was written or read before. 0 if the file system cannot
-         * tell.
-         */
-        default long stamp() {
-            return 0;
-        }
-
         /** Makes content and size durable. */
         void sync() throws IOException;
 

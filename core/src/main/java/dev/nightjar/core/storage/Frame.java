@@ -183,6 +183,7 @@ public final class Frame {
             at = numberField(at, TAG_VALUE, valueLength);
             buffer.put(at, value, value.position(), valueLength);
         }
+        writeChecksum();
         added(body);
     }
 
@@ -193,6 +194,7 @@ public final class Frame {
         change(fields);
         at = keyField(at, key);
         numberField(at, TAG_MOD, fields.revision);
+        writeChecksum();
         added(body);
     }
 
@@ -229,7 +231,7 @@ public final class Frame {
         rowBytes += StoredRecord.HEADER_BYTES;
     }
 
-    /** Adds a record as it is. */
+    /** Adds a copy of a record with a new checksum; the caller must verify the source. */
     void copy(StoredRecord record) {
         int bytes = record.totalBytes();
         ensure(bytes);
@@ -239,7 +241,9 @@ public final class Frame {
                 MemorySegment.ofBuffer(buffer),
                 length,
                 bytes);
-        if (!record.type().isChange()) {
+        if (record.type().isChange()) {
+            writeChecksum();
+        } else {
             rowBytes += bytes;
         }
         length += bytes;
@@ -285,6 +289,10 @@ public final class Frame {
     private int numberField(int position, byte tag, long value) {
         buffer.put(position, tag);
         return Varint.write(buffer, position + 1, value);
+    }
+
+    private void writeChecksum() {
+        RecordChecksum.write(MemorySegment.ofBuffer(buffer), length, nextPlace());
     }
 
     private void added(int bodyLength) {

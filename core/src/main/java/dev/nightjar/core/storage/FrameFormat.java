@@ -141,6 +141,16 @@ final class FrameFormat {
                                 header.count));
     }
 
+    /** Whether the payload after a valid header matches its checksum. */
+    static boolean matchesChecksum(MemorySegment memory, long offset, Header header) {
+        return isPayloadValid(buffer(memory, offset, header.totalBytes()), header, true);
+    }
+
+    /** Returns the payload checksum stored in the header at the buffer's position. */
+    static int payloadChecksum(ByteBuffer buffer) {
+        return buffer.getInt(buffer.position() + PAYLOAD_CRC);
+    }
+
     private static ByteBuffer buffer(MemorySegment memory, long offset, long bytes) {
         return memory.asSlice(offset, bytes).asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
     }
@@ -156,23 +166,5 @@ final class FrameFormat {
             at += bytes;
         }
         return at == payload.limit();
-    }
-
-    // The following read a frame that has been checked or that this process wrote.
-
-    static long end(MemorySegment memory, long offset) {
-        return offset + HEADER_BYTES + memory.get(StoredRecord.INT, offset + LENGTH);
-    }
-
-    static FrameInfo info(MemorySegment memory, long offset) {
-        return new FrameInfo(
-                memory.get(StoredRecord.LONG, offset + APPLIED_INDEX),
-                memory.get(StoredRecord.LONG, offset + APPLIED_TERM),
-                memory.get(StoredRecord.LONG, offset + REVISION),
-                memory.get(StoredRecord.LONG, offset + COMPACTED));
-    }
-
-    static long lastRevision(MemorySegment memory, long offset) {
-        return memory.get(StoredRecord.LONG, offset + REVISION);
     }
 }

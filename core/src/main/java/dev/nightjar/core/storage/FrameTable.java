@@ -71,12 +71,22 @@ final class FrameTable {
 
     /** Offset of the last noted frame before which every revision is below {@code revision}; 0 if there is none. */
     long seek(long revision) {
+        return lastBelow(0, revision);
+    }
+
+    /** Offset of the last noted frame that starts at or before {@code offset}; 0 if there is none. */
+    long floor(long offset) {
+        return lastBelow(1, offset + 1);
+    }
+
+    /** @param field 0 to compare revisions, 1 to compare offsets */
+    private long lastBelow(int field, long bound) {
         int low = 0;
         int high = count;
         long[] source = entries;
         while (low < high) {
             int middle = (low + high) >>> 1;
-            if (source[2 * middle] < revision) {
+            if (source[2 * middle + field] < bound) {
                 low = middle + 1;
             } else {
                 high = middle;

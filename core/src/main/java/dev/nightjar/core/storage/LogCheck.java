@@ -56,7 +56,13 @@ public final class LogCheck {
             return null;
         }
         report.accept(new CheckResult("store", "the segments are in " + data.getFileName(), look.findings()));
-        long synced = StoredLog.syncedByImage(looking, data);
+        long synced;
+        try {
+            synced = StoredLog.syncedPosition(looking, data);
+        } catch (CorruptStoreException e) {
+            report.accept(new CheckResult("store", "the corruption marker", List.of(Finding.of(e))));
+            return null;
+        }
         return new LogCheck(looking, data, synced, report).log();
     }
 
@@ -166,7 +172,9 @@ public final class LogCheck {
     private List<Finding> unreported(List<Finding> findings) {
         return findings.stream()
                 .filter(finding -> reported.stream()
-                        .noneMatch(known -> known.file().equals(finding.file()) && known.offset() == finding.offset()))
+                        .noneMatch(known -> known.file().equals(finding.file())
+                                && known.offset() == finding.offset()
+                                && (known.isDamage() || !finding.isDamage())))
                 .toList();
     }
 

@@ -5,6 +5,7 @@
 package dev.nightjar.core.storage;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -101,7 +102,7 @@ final class Packing {
                 case COPYING -> copy(owner);
                 case MOVING -> move(owner);
             };
-        } catch (IOException e) {
+        } catch (IOException | UncheckedIOException e) {
             abandon();
             throw e;
         }
@@ -283,13 +284,13 @@ final class Packing {
         return true;
     }
 
-    private void copyFrame(RecordStore.Owner owner) throws CorruptStoreException {
+    private void copyFrame(RecordStore.Owner owner) {
         Segment segment = run.get(source);
-        segment.checkFrame(offset);
-        long end = FrameFormat.end(segment.memory(), offset);
-        info = FrameFormat.info(segment.memory(), offset);
+        FrameFormat.Header header = segment.verifyFrame(offset);
+        long end = offset + header.totalBytes();
+        info = header.info();
         for (long at = offset + FrameFormat.HEADER_BYTES; at < end; ) {
-            StoredRecord record = segment.read(at);
+            StoredRecord record = new StoredRecord(segment.memory(), at);
             long place = Place.of(segment.header().fileId(), at);
             at += record.totalBytes();
             if (record.type().isChange()) {
@@ -310,6 +311,7 @@ final class Packing {
                 }
             }
         }
+        segment.verifyFrame(offset); // again: the copies have new checksums, which would hide a change since the first
         offset = end;
     }
 

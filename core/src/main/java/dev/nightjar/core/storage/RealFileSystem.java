@@ -15,11 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
-import java.util.Objects;
-import java.util.UUID;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -131,24 +127,6 @@ final class RealFileSystem implements FileSystem {
         }
     }
 
-    /** What tells one run of the machine from the next; read when it is first asked for. */
-    private static final class MachineStart {
-        private static final Path SOURCE = Path.of("/proc/sys/kernel/random/boot_id");
-
-        /** 0 where the system does not tell. */
-        static final long ID = read();
-
-        private static long read() {
-            try {
-                return Files.isReadable(SOURCE)
-                        ? UUID.fromString(Files.readString(SOURCE).strip()).getLeastSignificantBits()
-                        : 0;
-            } catch (IOException | IllegalArgumentException e) {
-                return 0;
-            }
-        }
-    }
-
     /** Names the file in every failure; the platform says no more than "No space left on device". */
     private record RealFile(Path path, FileChannel channel) implements StoreFile {
 
@@ -186,22 +164,6 @@ final class RealFileSystem implements FileSystem {
                 }
             } catch (IOException e) {
                 throw named("change of size", e);
-            }
-        }
-
-        @Override
-        public long stamp() {
-            if (MachineStart.ID == 0) {
-                return 0;
-            }
-            try {
-                BasicFileAttributes now = Files.readAttributes(path, BasicFileAttributes.class);
-                // The key tells a file from its copy.
-                long file = 31 * now.size() + Objects.hashCode(now.fileKey());
-                return MachineStart.ID ^ (31 * now.lastModifiedTime().to(TimeUnit.NANOSECONDS) + file);
-            } catch (IOException e) {
-                // Moved away: whoever finds it reads it again.
-                return 0;
             }
         }
 

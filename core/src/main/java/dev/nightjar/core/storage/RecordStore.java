@@ -6,6 +6,7 @@ package dev.nightjar.core.storage;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -36,7 +37,21 @@ public interface RecordStore extends AutoCloseable {
      */
     long sync() throws IOException;
 
+    /**
+     * Completes with the first corruption that a read, a merge or a scrub finds, before that operation fails. Stores
+     * opened by {@link #openLater} share it.
+     */
+    CompletableFuture<CorruptStoreException> corruption();
+
     // ---- maintenance: one thread at a time
+
+    /**
+     * Verifies the next chunk of the files, starting a pass over all of them if none is under way.
+     *
+     * @return the number of bytes verified, 0 at the end of a pass
+     * @throws IOException if a file cannot be read, which ends the pass
+     */
+    int scrubStep() throws IOException;
 
     /**
      * Notes that nobody can reach a record any more.
@@ -49,7 +64,7 @@ public interface RecordStore extends AutoCloseable {
      * Does one bounded piece of the work of giving back the space of released records.
      *
      * @return whether to go on
-     * @throws CorruptStoreException if a file that is to be copied is damaged
+     * @throws java.io.UncheckedIOException if a file that is to be copied is corrupt
      * @throws IOException if new files cannot be written; nothing is lost, and the work may be tried again
      */
     boolean packStep(Owner owner) throws IOException;
@@ -125,7 +140,10 @@ public interface RecordStore extends AutoCloseable {
     @Override
     void close() throws IOException;
 
-    /** Finds records by place. */
+    /**
+     * Finds records by place. Every read verifies a checksum, and throws an {@link java.io.UncheckedIOException} caused
+     * by a {@link CorruptStoreException} on a mismatch.
+     */
     @FunctionalInterface
     interface Places {
         /** The record, null if its file is gone: then it has another place, if it is still needed. */
@@ -133,7 +151,7 @@ public interface RecordStore extends AutoCloseable {
         StoredRecord read(long place);
 
         /**
-         * Looks up the lengths of many records, without making an object of each.
+         * Looks up the lengths of many records.
          *
          * @param count how many of the places, from the first on
          * @param withoutValues whether {@link StoredRecord#prefixLength} is wanted, not {@link StoredRecord#bodyLength}
@@ -161,11 +179,6 @@ public interface RecordStore extends AutoCloseable {
 
         /** The changes with {@code from <= revision <= to}, in order, for one thread that may pause anywhere. */
         Cursor cursor(long from, long to);
-
-        /** The same, for copies: where there are checksums, damage ends it with an {@link java.io.UncheckedIOException}. */
-        default Cursor checkingCursor(long from, long to) {
-            return cursor(from, to);
-        }
     }
 
     /** A walk over changes. One thread. */

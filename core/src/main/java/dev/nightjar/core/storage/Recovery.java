@@ -17,7 +17,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads the segments of a directory, checks every byte that is not known already, and decides what to do about damage.
+ * Reads the segments of a directory, verifies all but the sealed ones that the image lists, and decides what to do about damage.
  * One thread, once.
  *
  * <p>A segment is mapped only when it is known how far it has been written, and only so far.
@@ -87,10 +87,15 @@ final class Recovery {
      */
     static Result recover(FileSystem files, Path directory, @Nullable ImageReader image, Executor helpers)
             throws IOException {
-        long durable = image == null ? 0 : image.end().syncedPosition();
+        long durable = Math.max(
+                image == null ? 0 : image.end().syncedPosition(), CorruptionMarker.syncedPosition(files, directory));
+        boolean marked = CorruptionMarker.exists(files, directory);
         Recovery recovery = new Recovery(files, directory, durable, true);
-        Result result = recovery.run(image == null ? null : image.head(), helpers);
+        Result result = recovery.run(image == null || marked ? null : image.head(), helpers);
         requireTail(result);
+        if (marked) {
+            CorruptionMarker.remove(files, directory);
+        }
         for (SegmentName name : recovery.replaced) {
             files.delete(directory.resolve(name.toString()));
         }
@@ -275,7 +280,7 @@ final class Recovery {
                 suspect(name, storeId, image);
             }
         }
-        if (syncedPosition > damage.position) {
+        if (syncedPosition > damage.position || isMergeAheadOfLog()) {
             throw new CorruptStoreException(damage.file, damage.offset, damage.what);
         }
         if (!repairing) {
@@ -288,6 +293,16 @@ final class Recovery {
                 damage.offset,
                 damage.what);
         cut(damage, suspects);
+    }
+
+    /**
+     * Whether a merge has dropped records because of a compaction that is not in the frames loaded so far. That
+     * compaction was synced before the merge, and replaying the consensus log without those records would diverge.
+     */
+    private boolean isMergeAheadOfLog() {
+        return segments.stream()
+                .map(Segment::header)
+                .anyMatch(header -> header.isPacked() && header.cleanRevision() > last.compactedRevision());
     }
 
     private void suspect(SegmentName name, long storeId, FileImage image) throws IOException {

@@ -7,25 +7,26 @@ package dev.nightjar.core.storage;
 import java.nio.ByteBuffer;
 
 /**
- * What a look at every byte of a segment would tell, for the next start: it need not look again while the file is as it
- * was. Immutable, as is the segment.
+ * What a scan of a sealed segment would find, stored in the image so that a start need not read the segment. Immutable.
  *
- * @param stamp of the file, see {@link FileSystem.StoreFile#stamp}; never 0
  * @param end offset behind the last frame
  * @param recordBytes of all records
  * @param last what the last frame says
  * @param frames where they are
  */
-record SealedSegment(long stamp, long end, long recordBytes, FrameInfo last, FrameTable frames) {
+record SealedSegment(long end, long recordBytes, FrameInfo last, FrameTable frames) {
 
     private static final int FIXED_BYTES = 7 * Long.BYTES;
+
+    /** Earlier versions store a fingerprint of the file here, and read the file if it differs. */
+    private static final long RESERVED = -1;
 
     int encodedBytes() {
         return FIXED_BYTES + frames.encodedBytes();
     }
 
     void encode(ByteBuffer target) {
-        target.putLong(stamp)
+        target.putLong(RESERVED)
                 .putLong(end)
                 .putLong(recordBytes)
                 .putLong(last.appliedIndex())
@@ -36,8 +37,8 @@ record SealedSegment(long stamp, long end, long recordBytes, FrameInfo last, Fra
     }
 
     static SealedSegment decode(ByteBuffer source) {
+        source.getLong(); // RESERVED
         return new SealedSegment(
-                source.getLong(),
                 source.getLong(),
                 source.getLong(),
                 new FrameInfo(source.getLong(), source.getLong(), source.getLong(), source.getLong()),

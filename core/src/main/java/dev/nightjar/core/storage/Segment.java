@@ -6,10 +6,11 @@ package dev.nightjar.core.storage;
 
 import dev.nightjar.core.storage.FileSystem.StoreFile;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.util.function.Predicate;
+import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -55,8 +56,8 @@ final class Segment {
     /** Bytes known to be durable; guarded by the log's sync lock once others know the segment. */
     private long syncedBytes;
 
-    /** Of the file since it is complete; 0 before, and if the file system has none. */
-    private volatile long stamp;
+    private final BlockChecksums blocks = new BlockChecksums();
+    private volatile Consumer<CorruptStoreException> corruptionListener = finding -> {};
 
     Segment(SegmentHeader header, Path path, StoreFile file, MemorySegment memory) {
         this.header = header;
@@ -122,15 +123,9 @@ final class Segment {
         return end == SegmentHeader.BYTES;
     }
 
-    /** For whoever copies a frame's records under new checksums, which would hide for good what a disk has made of them. */
-    void checkFrame(long offset) throws CorruptStoreException {
-        long limit = end; // first: what lies below it is in the map that is read after it
-        MemorySegment written = memory.asSlice(0, limit);
-        FrameFormat.Origin origin = new FrameFormat.Origin(header.storeId(), Place.of(header.fileId(), offset));
-        FrameFormat.Header frame = FrameFormat.readHeader(written, offset, origin);
-        if (frame == null || !FrameFormat.isPayloadValid(written, offset, frame)) {
-            throw new CorruptStoreException(path, offset, "the frame does not match its checksum");
-        }
+    /** Sets the listener that is called before a read fails on corrupt bytes. */
+    void onCorruption(Consumer<CorruptStoreException> listener) {
+        corruptionListener = listener;
     }
 
     // ---- apply thread, or recovery before anybody else knows the segment
@@ -157,14 +152,8 @@ final class Segment {
         lastRevision = revision;
     }
 
-    /** Notes the stamp that the file had before it was read. */
-    void stamped(long stampBefore) {
-        stamp = stampBefore;
-    }
-
     /** What an image knows of the file, in place of reading it. */
     void restore(SealedSegment known) {
-        stamp = known.stamp();
         end = known.end();
         usage.recordsAdded(known.recordBytes());
         lastRevision = known.last().revision();
@@ -175,7 +164,6 @@ final class Segment {
      * From now on makes room ahead of the frames until the file has its target size: appending seldom moves its end.
      */
     void growTo(long bytes) {
-        stamp = 0;
         targetBytes = bytes;
     }
 
@@ -223,7 +211,6 @@ final class Segment {
         writeFully(target, finalHeader.encode(), 0);
         target.setSize(end);
         target.sync();
-        stamp = target.stamp();
         memory = target.map(end);
         file = null;
         target.close();
@@ -261,15 +248,11 @@ final class Segment {
         if (target == null) {
             return;
         }
-        boolean changes = target.size() != end;
-        if (changes) {
+        if (target.size() != end) {
             target.setSize(end);
             target.sync();
         } else {
             sync(end);
-        }
-        if (changes || stamp == 0) {
-            stamp = target.stamp();
         }
         syncedBytes = end;
         file = null;
@@ -314,29 +297,87 @@ final class Segment {
     }
 
     /**
-     * What the next start need not read again; null if the segment is not complete, or nobody can tell later whether
-     * the file has changed.
+     * What the next start need not read again; null if the segment is not complete.
      *
      * @param last what its last frame says
      */
     @Nullable
     SealedSegment sealed(FrameInfo last) {
-        long now = stamp;
-        return now == 0 || !isSealed() ? null : new SealedSegment(now, end, usage.recordBytes(), last, table);
+        return isSealed() ? new SealedSegment(end, usage.recordBytes(), last, table) : null;
     }
 
-    /** The record at an offset below {@link #end}. */
+    /** Verifies and returns the record at an offset below {@link #end}. */
     StoredRecord read(long offset) {
-        checked(offset, end);
-        return new StoredRecord(memory, offset);
+        verifyRecord(offset);
+        return new StoredRecord(memory, offset, this);
     }
 
-    /** The offset, where a record can lie below {@code limit}, which was the end before. */
-    long checked(long offset, long limit) {
+    /** Verifies a record, except for a large value. */
+    void verifyRecord(long offset) {
+        long limit = end; // first: what is below it is in the map that is read after it
         if (offset < SegmentHeader.BYTES || offset + StoredRecord.HEADER_BYTES > limit) {
             throw new IllegalStateException("no record at offset " + offset + " of " + path);
         }
-        return offset;
+        MemorySegment source = memory;
+        long covered = RecordChecksum.coveredEnd(source, offset, limit);
+        if (!RecordChecksum.matches(source, offset, covered, Place.of(header.fileId(), offset))) {
+            verifyBlocks(offset, covered);
+        }
+    }
+
+    /** Verifies a range of bytes against the cached block checksums or, on a miss, against the frames around it. */
+    void verifyBlocks(long from, long to) {
+        long limit = end;
+        MemorySegment source = memory;
+        if (blocks.matches(source, from, to, limit)) {
+            return;
+        }
+        long blocksStart = BlockChecksums.blockStart(from);
+        long blocksEnd = BlockChecksums.blockEnd(to, limit);
+        long first = Math.max(SegmentHeader.BYTES, table.floor(blocksStart));
+        long last = first;
+        while (last < blocksEnd) {
+            last += frameHeader(last).totalBytes();
+            if (last <= blocksStart) {
+                first = last;
+            }
+        }
+        long framesStart = first;
+        long framesEnd = last;
+        blocks.load(source, framesStart, framesEnd, limit, () -> {
+            for (long at = framesStart; at < framesEnd; ) {
+                at += verifyFrame(at).totalBytes();
+            }
+        });
+    }
+
+    /** Verifies and returns the header of the frame at an offset below {@link #end}. */
+    FrameFormat.Header frameHeader(long offset) {
+        FrameFormat.Header frame = FrameFormat.readHeader(memory, offset, origin(offset));
+        if (frame == null) {
+            throw corrupt(offset, "the frame header is damaged");
+        }
+        return frame;
+    }
+
+    /** Verifies the whole frame at an offset below {@link #end} and returns its header. */
+    FrameFormat.Header verifyFrame(long offset) {
+        FrameFormat.Header frame = frameHeader(offset);
+        if (!FrameFormat.matchesChecksum(memory, offset, frame)) {
+            throw corrupt(offset, "the frame does not match its checksum");
+        }
+        return frame;
+    }
+
+    FrameFormat.Origin origin(long frameOffset) {
+        return new FrameFormat.Origin(header.storeId(), Place.of(header.fileId(), frameOffset));
+    }
+
+    /** Reports corruption to the listener and returns the exception to throw. */
+    UncheckedIOException corrupt(long offset, String what) {
+        CorruptStoreException finding = new CorruptStoreException(path, offset, what);
+        corruptionListener.accept(finding);
+        return new UncheckedIOException(finding.getMessage(), finding);
     }
 
     /** A checksum of the last bytes before an offset, at or below {@link #end}: they never change. */
@@ -352,42 +393,11 @@ final class Segment {
         return Math.max(SegmentHeader.BYTES, table.seek(revision));
     }
 
-    /**
-     * Shows the changes of revisions {@code from} to {@code to}.
-     *
-     * @return the revision at which the visitor stopped, -1 if it saw all
-     */
-    long scan(long from, long to, Predicate<StoredRecord> visitor) {
-        long offset = seek(from);
-        long limit = end;
-        MemorySegment source = memory;
-        while (offset < limit) {
-            long frameEnd = FrameFormat.end(source, offset);
-            if (FrameFormat.lastRevision(source, offset) >= from) {
-                for (long at = offset + FrameFormat.HEADER_BYTES; at < frameEnd; ) {
-                    StoredRecord record = new StoredRecord(source, at);
-                    at += record.totalBytes();
-                    if (!record.type().isChange() || record.revision() < from) {
-                        continue;
-                    }
-                    if (record.revision() > to) {
-                        return -1;
-                    }
-                    if (!visitor.test(record)) {
-                        return record.revision();
-                    }
-                }
-            }
-            offset = frameEnd;
-        }
-        return -1;
-    }
-
     /** Shows every record from the frame at an offset on, in order. */
     void replay(long from, RecordStore.Replay visitor) {
         MemorySegment source = memory;
         for (long offset = from; offset < end; ) {
-            long frameEnd = FrameFormat.end(source, offset);
+            long frameEnd = offset + verifyFrame(offset).totalBytes();
             for (long at = offset + FrameFormat.HEADER_BYTES; at < frameEnd; ) {
                 StoredRecord record = new StoredRecord(source, at);
                 visitor.record(Place.of(header.fileId(), at), record);

@@ -4,8 +4,6 @@
  */
 package dev.nightjar.core.storage;
 
-import java.io.UncheckedIOException;
-import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
 
 /** A walk over the changes of some segments that can pause at any of them. One thread. */
@@ -14,29 +12,26 @@ final class SegmentCursor implements RecordStore.Cursor {
     private final Segment[] segments;
     private final long from;
     private final long to;
-    private final boolean checking;
 
     /** The segment that comes next. */
     private int nextSegment;
 
     // Where the walk is: the next record, the end of its frame, what can be read of its segment.
-    private MemorySegment memory = MemorySegment.NULL;
     private long at;
     private long frameEnd;
     private long limit;
 
-    SegmentCursor(Segment[] segments, int first, long from, long to, boolean checking) {
+    SegmentCursor(Segment[] segments, int first, long from, long to) {
         this.segments = segments;
         this.nextSegment = first;
         this.from = from;
         this.to = to;
-        this.checking = checking;
     }
 
     @Override
     public @Nullable StoredRecord next() {
         while (at < frameEnd || nextFrame()) {
-            StoredRecord record = new StoredRecord(memory, at);
+            StoredRecord record = segments[nextSegment - 1].read(at);
             at += record.totalBytes();
             if (record.type().isChange() && record.revision() >= from) {
                 if (record.revision() <= to) {
@@ -51,13 +46,13 @@ final class SegmentCursor implements RecordStore.Cursor {
     /** Goes to the next frame that has a record and may have a wanted one. */
     private boolean nextFrame() {
         while (frameEnd < limit || nextSegment()) {
-            at = frameEnd + FrameFormat.HEADER_BYTES;
-            long start = frameEnd;
-            if (checking && start < limit) {
-                check(start);
+            if (frameEnd == limit) {
+                continue; // an empty segment
             }
-            frameEnd = FrameFormat.end(memory, start);
-            if (FrameFormat.lastRevision(memory, start) < from) {
+            FrameFormat.Header frame = segments[nextSegment - 1].frameHeader(frameEnd);
+            at = frameEnd + FrameFormat.HEADER_BYTES;
+            frameEnd += frame.totalBytes();
+            if (frame.info().revision() < from) {
                 at = frameEnd;
             } else if (at < frameEnd) {
                 return true;
@@ -66,23 +61,14 @@ final class SegmentCursor implements RecordStore.Cursor {
         return false;
     }
 
-    private void check(long frame) {
-        try {
-            segments[nextSegment - 1].checkFrame(frame);
-        } catch (CorruptStoreException e) {
-            throw new UncheckedIOException(e);
-        }
-    }
-
     private boolean nextSegment() {
         if (nextSegment == segments.length || segments[nextSegment].header().firstRevision() > to) {
             return false;
         }
         Segment segment = segments[nextSegment++];
-        // In this order: what lies below the end is in the map that is read after it.
-        limit = segment.end();
-        memory = segment.memory();
+        // In this order: the frame that is found starts at or before the end that is read after it.
         frameEnd = segment.seek(from);
+        limit = segment.end();
         at = frameEnd;
         return true;
     }

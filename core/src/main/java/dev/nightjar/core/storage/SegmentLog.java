@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -44,6 +45,8 @@ public final class SegmentLog implements RecordStore {
      */
     private long rowsBegunPlace;
 
+    private final CompletableFuture<CorruptStoreException> corruption;
+    private @Nullable ScrubPass scrub;
     private final Packing packing;
     private final Images images;
     /** What the log was opened with; null later, or if there was none. */
@@ -69,10 +72,12 @@ public final class SegmentLog implements RecordStore {
             StoreDirectory directory,
             Path data,
             Recovery.Result recovered,
-            @Nullable ImageReader image) {
+            @Nullable ImageReader image,
+            CompletableFuture<CorruptStoreException> corruption) {
+        this.corruption = corruption;
         this.options = options;
         this.directory = directory;
-        this.segments = new SegmentSet(options.files, data, recovered);
+        this.segments = new SegmentSet(options.files, data, recovered, this::reportCorruption);
         Segment active = recovered.segments().getLast();
         this.tail = Tail.of(active, recovered.last());
         this.syncs = new LogSync(segments, () -> tail, failure, options.background);
@@ -105,7 +110,7 @@ public final class SegmentLog implements RecordStore {
                         .seal();
                 directory.switchTo(data);
             }
-            SegmentLog log = open(options, directory, data);
+            SegmentLog log = open(options, directory, data, new CompletableFuture<>());
             opened = true;
             return log;
         } finally {
@@ -116,7 +121,9 @@ public final class SegmentLog implements RecordStore {
     }
 
     /** Opens the log of a data directory. */
-    private static SegmentLog open(Options options, StoreDirectory directory, Path data) throws IOException {
+    private static SegmentLog open(
+            Options options, StoreDirectory directory, Path data, CompletableFuture<CorruptStoreException> corruption)
+            throws IOException {
         FileSystem files = options.files;
         Recovery.Result recovered = null;
         ImageReader image = null;
@@ -124,7 +131,8 @@ public final class SegmentLog implements RecordStore {
         try {
             image = Images.open(files, data);
             recovered = Recovery.recover(files, data, image, options.background);
-            SegmentLog log = new SegmentLog(options, directory, data, recovered, Images.fitting(image, recovered));
+            SegmentLog log =
+                    new SegmentLog(options, directory, data, recovered, Images.fitting(image, recovered), corruption);
             log.syncs.secure();
             log.tail.segment().growTo(options.segmentBytes);
             opened = true;
@@ -186,7 +194,33 @@ public final class SegmentLog implements RecordStore {
         return syncs.sync();
     }
 
+    @Override
+    public CompletableFuture<CorruptStoreException> corruption() {
+        return corruption;
+    }
+
+    /** The marker is written first, as the process may end once the future completes. */
+    private void reportCorruption(CorruptStoreException finding) {
+        synchronized (corruption) {
+            if (!corruption.isDone()) {
+                CorruptionMarker.write(options.files, segments.data(), finding, syncs.position());
+                corruption.complete(finding);
+            }
+        }
+    }
+
     // ---- maintenance
+
+    @Override
+    public int scrubStep() throws IOException {
+        ScrubPass pass = scrub == null ? new ScrubPass(options.files, table()) : scrub;
+        scrub = null;
+        int bytes = pass.step(table());
+        if (bytes > 0) {
+            scrub = pass;
+        }
+        return bytes;
+    }
 
     @Override
     public long release(long place) {
@@ -404,7 +438,7 @@ public final class SegmentLog implements RecordStore {
         Path data = Checkpoint.unpack(options.files, checkpoint, directory);
         SegmentLog later = null;
         try {
-            later = open(options, directory, data);
+            later = open(options, directory, data, corruption);
             later.isBeside = true;
             return later;
         } finally {

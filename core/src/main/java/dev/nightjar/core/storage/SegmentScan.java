@@ -11,7 +11,7 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the file of a segment says by itself, every byte checked, or known since it was written or checked; how it fits
+ * What the file of a segment says by itself, every byte checked unless the image lists it as sealed; how it fits
  * its neighbours is for {@link Recovery}. Immutable, but the segment's state is that of a segment nobody appends to
  * yet.
  *
@@ -36,8 +36,8 @@ record SegmentScan(
      *
      * @param window through which
      * @param image the head of the log's image, null if there is none: whoever made it had read or written all records
-     *     before its position, so that of the frames there only the checksums are looked at, and files that have not
-     *     changed since are not read
+     *     before its position, so that of the frames there only the checksums are looked at, and of the sealed
+     *     segments that it lists only header and length are
      * @throws CorruptStoreException if it can never have been written like this
      */
     static SegmentScan of(
@@ -47,7 +47,6 @@ record SegmentScan(
         StoreFile file = files.open(path, false);
         Segment segment = null;
         try {
-            long stamp = file.stamp();
             window.open(file, path);
             SegmentHeader header =
                     SegmentHeader.decode(MemorySegment.ofBuffer(window.at(0, SegmentHeader.BYTES)), path);
@@ -58,12 +57,11 @@ record SegmentScan(
                 return foreign(name, path, "the segment header belongs to " + SegmentName.of(header));
             }
             Segment candidate = new Segment(header, path, file, MemorySegment.NULL);
-            candidate.stamped(stamp);
             SealedSegment known = image == null || image.storeId() != header.storeId()
                     ? null
                     : image.sealed().get(header.fileId());
             SegmentScan scan;
-            if (known != null && known.stamp() == stamp) {
+            if (known != null && known.end() == window.size()) {
                 candidate.restore(known);
                 scan = new SegmentScan(name, path, candidate, known.last(), header.syncedPosition(), null);
             } else {

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 
 /**
  * The segments of an open log and the names of their files. The apply thread adds a new one, maintenance puts packed
@@ -25,7 +26,15 @@ final class SegmentSet {
 
     private final RemovedFiles removed = new RemovedFiles();
 
-    SegmentSet(FileSystem files, Path data, Recovery.Result recovered) {
+    private final Consumer<CorruptStoreException> corruptionListener;
+
+    SegmentSet(
+            FileSystem files,
+            Path data,
+            Recovery.Result recovered,
+            Consumer<CorruptStoreException> corruptionListener) {
+        this.corruptionListener = corruptionListener;
+        recovered.segments().forEach(segment -> segment.onCorruption(corruptionListener));
         this.files = files;
         this.data = data;
         this.table = new AtomicReference<>(new SegmentTable(recovered.segments(), List.of()));
@@ -78,6 +87,7 @@ final class SegmentSet {
     Segment add(SegmentHeader header, long targetBytes) throws IOException {
         Segment next = Segment.create(files, data.resolve(SegmentName.of(header).toString()), header);
         next.growTo(targetBytes);
+        next.onCorruption(corruptionListener);
         namesChanged = true;
         table.updateAndGet(before -> before.with(next));
         return next;
@@ -91,6 +101,7 @@ final class SegmentSet {
     /** Gives a complete packed file its name and lets it take the place of the segments that it was made of. */
     void install(Segment packed, SegmentHeader header, List<Segment> run) throws IOException {
         packed.finish(header, files, data.resolve(SegmentName.of(header).toString()));
+        packed.onCorruption(corruptionListener);
         syncNames();
         table.updateAndGet(before -> before.replace(run, packed));
     }

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.core.storage;
 
-import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -130,47 +129,17 @@ final class SegmentTable implements RecordStore.Snapshot {
         return segment == null ? null : segment.read(Place.offset(place));
     }
 
-    /**
-     * Neighbours mostly lie in the same file; the reads do not wait for each other, so a miss of the cache costs
-     * little.
-     */
-    @Override
-    public void lengths(long[] places, int count, boolean withoutValues, int[] lengths) {
-        int field = withoutValues ? StoredRecord.PREFIX_LENGTH : StoredRecord.BODY_LENGTH;
-        for (int at = 0; at < count; ) {
-            int fileId = Place.fileId(places[at]);
-            Segment segment = find(fileId);
-            if (segment == null) {
-                throw Place.gone(places[at]);
-            }
-            long end = segment.end();
-            MemorySegment memory = segment.memory();
-            do {
-                long offset = segment.checked(Place.offset(places[at]), end);
-                lengths[at++] = memory.get(StoredRecord.INT, offset + field);
-            } while (at < count && Place.fileId(places[at]) == fileId);
-        }
-    }
-
     @Override
     public RecordStore.Cursor cursor(long from, long to) {
-        return new SegmentCursor(order, indexOfRevision(from), from, to, false);
-    }
-
-    @Override
-    public RecordStore.Cursor checkingCursor(long from, long to) {
-        return new SegmentCursor(order, indexOfRevision(from), from, to, true);
+        return new SegmentCursor(order, indexOfRevision(from), from, to);
     }
 
     @Override
     public long scan(long from, long to, Predicate<StoredRecord> visitor) {
-        for (int i = indexOfRevision(from); i < order.length; i++) {
-            if (order[i].header().firstRevision() > to) {
-                break;
-            }
-            long stopped = order[i].scan(from, to, visitor);
-            if (stopped >= 0) {
-                return stopped;
+        RecordStore.Cursor changes = cursor(from, to);
+        for (StoredRecord change = changes.next(); change != null; change = changes.next()) {
+            if (!visitor.test(change)) {
+                return change.revision();
             }
         }
         return to + 1;

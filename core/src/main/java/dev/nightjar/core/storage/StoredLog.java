@@ -49,13 +49,18 @@ public final class StoredLog {
 
     /** As {@link #open}, of a directory of segments. */
     static StoredLog inData(FileSystem files, Path data) throws IOException {
-        Recovery.Inspection inspection = Recovery.inspect(files, data, syncedByImage(files, data), false);
+        Recovery.Inspection inspection = Recovery.inspect(files, data, syncedPosition(files, data), false);
         inspection.result().closeFiles();
         return new StoredLog(files, data, inspection);
     }
 
+    /** How far the log was durable according to the files next to its segments. */
+    static long syncedPosition(FileSystem files, Path data) throws IOException {
+        return Math.max(syncedByImage(files, data), CorruptionMarker.syncedPosition(files, data));
+    }
+
     /** How far the log was durable, as its image says; 0 if there is none that could say it. */
-    static long syncedByImage(FileSystem files, Path data) throws IOException {
+    private static long syncedByImage(FileSystem files, Path data) throws IOException {
         if (!files.exists(data.resolve(Images.NAME))) {
             return 0;
         }

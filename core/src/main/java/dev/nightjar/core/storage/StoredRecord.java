@@ -8,12 +8,13 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One record where it lies, nothing decoded. Immutable; any thread; valid as long as it is held.
  *
  * <pre>
- *   0  type (1)   1  zero (1)   2  row type (2)   4  sub revision (4)
+ *   0  type (1)   1  checksum (3); in a row: zero (1), row type (2)      4  sub revision (4)
  *   8  main revision (8)       16  previous revision (8)      24  previous place (8)
  *  32  key length (4)          36  length of the body without the value (4)
  *  40  body length (4)         44  body
@@ -21,6 +22,9 @@ import java.nio.ByteOrder;
  *
  * All numbers little-endian. The key lies inside the body: behind the field tag and length in a KeyValue, at the start
  * in a row.
+ *
+ * <p>A record read from a segment has been verified up to its value. The methods that copy the body verify what they
+ * copy; code that reads it through {@link #memory} must call {@link #verifyBody}.
  */
 public final class StoredRecord {
 
@@ -41,10 +45,41 @@ public final class StoredRecord {
 
     private final MemorySegment memory;
     private final long offset;
+    private final int bodyLength;
+    private final @Nullable Segment segment;
 
+    /** A record that needs no further verification: it is not in a file, or its frame has just been verified. */
     StoredRecord(MemorySegment memory, long offset) {
+        this(memory, offset, null);
+    }
+
+    StoredRecord(MemorySegment memory, long offset, @Nullable Segment segment) {
         this.memory = memory;
         this.offset = offset;
+        this.bodyLength = memory.get(INT, offset + BODY_LENGTH);
+        this.segment = segment;
+    }
+
+    /**
+     * Verifies a range of the body as it is now. A record can be held for long, and its mapped pages can be reloaded
+     * from disk meanwhile.
+     *
+     * @throws java.io.UncheckedIOException caused by a {@link CorruptStoreException} on a mismatch
+     */
+    public void verifyBody(int from, int count) {
+        if (segment == null) {
+            return;
+        }
+        if (RecordChecksum.isLarge(bodyLength) && from + count > prefixLength()) {
+            segment.verifyBlocks(bodyOffset() + from, bodyOffset() + from + count);
+        } else {
+            segment.verifyRecord(offset);
+        }
+    }
+
+    /** Whether reading the record has verified its value too. */
+    public boolean isVerifiedOnRead() {
+        return !RecordChecksum.isLarge(bodyLength);
     }
 
     /**
@@ -70,7 +105,7 @@ public final class StoredRecord {
         return RecordType.of(memory.get(ValueLayout.JAVA_BYTE, offset));
     }
 
-    /** The kind of row; 0 of a change. */
+    /** The kind of row; undefined for a change. */
     public int rowType() {
         return Short.toUnsignedInt(memory.get(SHORT, offset + ROW_TYPE));
     }
@@ -104,7 +139,7 @@ public final class StoredRecord {
     }
 
     public int bodyLength() {
-        return memory.get(INT, offset + BODY_LENGTH);
+        return bodyLength;
     }
 
     /** Length of the whole record. */
@@ -133,18 +168,23 @@ public final class StoredRecord {
 
     /** A copy of the body. */
     public byte[] body() {
-        return copy(bodyOffset(), bodyLength());
+        byte[] body = new byte[bodyLength];
+        copyBody(body, 0);
+        return body;
     }
 
     /** Writes the body to a place in {@code target}. */
     public void copyBody(byte[] target, int place) {
-        MemorySegment.copy(memory, ValueLayout.JAVA_BYTE, bodyOffset(), target, place, bodyLength());
+        MemorySegment.copy(memory, ValueLayout.JAVA_BYTE, bodyOffset(), target, place, bodyLength);
+        verifyBody(0, bodyLength);
     }
 
     /** A copy of what follows the prefix: the content of a row. */
     public byte[] content() {
         int prefix = prefixLength();
-        return copy(bodyOffset() + prefix, bodyLength() - prefix);
+        byte[] content = copy(bodyOffset() + prefix, bodyLength - prefix);
+        verifyBody(prefix, content.length);
+        return content;
     }
 
     private byte[] copy(long start, int length) {

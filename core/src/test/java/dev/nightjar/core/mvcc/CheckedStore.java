@@ -21,6 +21,7 @@ import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.Finding;
 import dev.nightjar.core.storage.HostileFileSystem;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -119,10 +120,12 @@ final class CheckedStore {
         }
     }
 
+    /** Whether a start, or the scrub that follows it, refuses the store. */
     static boolean isRefused(HostileFileSystem disk) throws IOException {
-        try (MvccStore _ = MvccStore.open(log(disk.copy(), "/store"))) {
+        try (MvccStore store = MvccStore.open(log(disk.copy(), "/store"))) {
+            StoreSteps.scrub(store);
             return false;
-        } catch (CorruptStoreException e) {
+        } catch (CorruptStoreException | UncheckedIOException e) {
             assertThatThrownBy(() -> StoreFigures.read(disk, STORE))
                     .isInstanceOf(CorruptStoreException.class)
                     .hasMessage(e.getMessage());

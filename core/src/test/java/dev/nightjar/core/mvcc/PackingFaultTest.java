@@ -124,7 +124,7 @@ class PackingFaultTest {
             files.flip(first, new String(files.content(first), StandardCharsets.ISO_8859_1).indexOf("canary"), 1);
 
             assertThatThrownBy(() -> compactAndPack(store))
-                    .isInstanceOf(CorruptStoreException.class)
+                    .hasCauseInstanceOf(CorruptStoreException.class)
                     .hasMessageContaining(first + ", offset");
             assertThat(files.list(DATA)).noneMatch(name -> name.endsWith(".tmp") || name.endsWith(".pack"));
             try (PinnedHistory history = PinnedHistory.of(store)) {

@@ -96,7 +96,7 @@ class StoreCheckTest {
     }
 
     @Test
-    void aFlippedByteOfASegmentIsNamedAndIsDamageExactlyIfAStartWouldRefuseIt() throws IOException {
+    void aFlippedByteOfASegmentIsNamedAndIsDamageExactlyIfAStartOrScrubWouldRefuseIt() throws IOException {
         createStore(files);
         int refused = 0;
         for (Path segment : segments(files)) {

@@ -91,6 +91,17 @@ final class StoreSteps {
         }
     }
 
+    /** Runs a whole pass and returns the number of bytes verified. */
+    static long scrub(MvccStore store) throws IOException {
+        long total = 0;
+        for (int bytes = store.compaction().scrubStep();
+                bytes > 0;
+                bytes = store.compaction().scrubStep()) {
+            total += bytes;
+        }
+        return total;
+    }
+
     static void compactAndPack(MvccStore store) throws IOException {
         if (store.compactedRevision() < store.currentRevision()) {
             store.compact(store.currentRevision());

@@ -337,13 +337,6 @@ public final class HostileFileSystem implements FileSystem {
         }
 
         @Override
-        public long stamp() {
-            synchronized (HostileFileSystem.this) {
-                return inode.stamp();
-            }
-        }
-
-        @Override
         public void sync() throws IOException {
             synchronized (HostileFileSystem.this) {
                 requireOpen();

@@ -12,7 +12,6 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Random;
-import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,8 +22,6 @@ final class Inode {
     /** A change that has not been synced: bytes at an offset, or a new size if there are no bytes. */
     private record Pending(long offset, byte @Nullable [] bytes) {}
 
-    private static final AtomicLong STAMPS = new AtomicLong();
-
     private MemorySegment content = Arena.ofAuto().allocate(256);
     /** The offsets that take room on the disk; the others read as zeros. */
     private final BitSet written = new BitSet();
@@ -32,7 +29,6 @@ final class Inode {
     private long size;
     private byte[] durable = {};
     private final List<Pending> pending = new ArrayList<>();
-    private long stamp = STAMPS.incrementAndGet();
 
     void write(long offset, byte[] bytes) {
         resize(Math.max(size, offset + bytes.length));
@@ -63,12 +59,6 @@ final class Inode {
             written.clear((int) newSize, (int) size);
         }
         size = newSize;
-        stamp = STAMPS.incrementAndGet();
-    }
-
-    /** Another one after each change. */
-    long stamp() {
-        return stamp;
     }
 
     /** The beginning of the file as it is, and will be: what has never been written must not be looked at. */

@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -62,6 +63,16 @@ public final class MemoryRecordStore implements RecordStore {
     @Override
     public long release(long place) {
         return read(place).totalBytes();
+    }
+
+    @Override
+    public CompletableFuture<CorruptStoreException> corruption() {
+        return new CompletableFuture<>();
+    }
+
+    @Override
+    public int scrubStep() {
+        return 0;
     }
 
     @Override

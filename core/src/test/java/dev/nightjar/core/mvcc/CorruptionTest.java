@@ -1,0 +1,338 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.mvcc;
+
+import static dev.nightjar.core.mvcc.StoreSteps.ALL;
+import static dev.nightjar.core.mvcc.StoreSteps.NEVER;
+import static dev.nightjar.core.mvcc.StoreSteps.all;
+import static dev.nightjar.core.mvcc.StoreSteps.bytes;
+import static dev.nightjar.core.mvcc.StoreSteps.log;
+import static dev.nightjar.core.mvcc.StoreSteps.overwrite;
+import static dev.nightjar.core.mvcc.StoreSteps.put;
+import static dev.nightjar.core.mvcc.StoreSteps.range;
+import static dev.nightjar.core.mvcc.StoreSteps.scrub;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.core.storage.CorruptStoreException;
+import dev.nightjar.core.storage.HostileFileSystem;
+import dev.nightjar.core.storage.SegmentLog;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** A flipped byte in a segment never changes the result of a read, and is found without one. */
+class CorruptionTest {
+    private static final Path DATA = Path.of("/store/data-00000001");
+    private static final Map<String, Function<MvccStore, Object>> READS = reads();
+
+    private static Map<String, Function<MvccStore, Object>> reads() {
+        RangeQuery keysOnly =
+                new RangeQuery(ALL, ALL, 0, 0, true, false, RangeQuery.RevisionFilter.NONE, RangeQuery.Sort.BY_KEY);
+        Map<String, Function<MvccStore, Object>> reads = new LinkedHashMap<>();
+        reads.put("views", store -> range(store, all()));
+        reads.put("chunks", store -> chunks(store, all()));
+        reads.put("keys only", store -> chunks(store, keysOnly));
+        reads.put(
+                "sorted",
+                store -> StoreSteps.keys(
+                        store, all().withSort(RangeQuery.SortTarget.VALUE, RangeQuery.SortOrder.DESCEND)));
+        reads.put(
+                "past count",
+                store -> store.range(all().atRevision(34).withCountOnly()).count());
+        reads.put("transaction", CorruptionTest::readInTransaction);
+        reads.put("history", CorruptionTest::history);
+        reads.put("hash", store -> store.computeHash(0, NEVER));
+        reads.put("backup", CorruptionTest::backup);
+        reads.put("rows", store -> StoreSteps.rows(store, SampleStore.ROW_TYPE));
+        return reads;
+    }
+
+    private static String chunks(MvccStore store, RangeQuery query) {
+        try (RangeCursor cursor = store.cursor(query, MemoryBudget.UNLIMITED)) {
+            return copyRest(cursor);
+        }
+    }
+
+    private static String copyRest(RangeCursor cursor) {
+        StringBuilder copied = new StringBuilder();
+        while (!cursor.isDone()) {
+            ByteBuffer chunk = ByteBuffer.allocate(1500);
+            cursor.copy(chunk);
+            copied.append(new String(chunk.array(), 0, chunk.position(), ISO_8859_1));
+        }
+        return copied.toString();
+    }
+
+    /** Reads what compares, {@code ignore_value} and {@code ignore_lease} read. */
+    private static List<Object> readInTransaction(MvccStore store) {
+        WriteTxn txn = store.begin();
+        try {
+            List<Object> read = new ArrayList<>();
+            for (String key : List.of("leased", "large", "key5")) {
+                KvView kv = Objects.requireNonNull(txn.get(bytes(key)));
+                read.add(List.of(kv.modRevision(), kv.createRevision(), kv.version(), kv.lease()));
+                read.add(ISO_8859_1.decode(kv.value()).toString());
+            }
+            return read;
+        } finally {
+            txn.end();
+        }
+    }
+
+    private static List<Object> history(MvccStore store) {
+        List<Object> events = new ArrayList<>();
+        for (Change change : StoreSteps.scan(store, store.compactedRevision() + 1)) {
+            byte[] previous = store.changes().previous(change);
+            events.add(List.of(
+                    change.revision(),
+                    change.delete(),
+                    ByteBuffer.wrap(change.key()),
+                    ByteBuffer.wrap(change.keyValue()),
+                    previous == null ? "" : ByteBuffer.wrap(previous)));
+        }
+        return events;
+    }
+
+    private static List<Object> backup(MvccStore store) {
+        List<Object> records = new ArrayList<>();
+        try (PinnedHistory history = PinnedHistory.of(store)) {
+            PinnedHistory.Walk walk = history.walk();
+            for (List<EtcdRecord> batch = walk.next(); batch != null; batch = walk.next()) {
+                for (EtcdRecord record : batch) {
+                    byte[] value = new byte[record.valueLength()];
+                    record.writeValue(value, 0);
+                    records.add(List.of(ByteBuffer.wrap(record.key()), ByteBuffer.wrap(value)));
+                }
+            }
+        }
+        return records;
+    }
+
+    private static Map<String, Object> readAll(MvccStore store) {
+        Map<String, Object> results = new LinkedHashMap<>();
+        READS.forEach((name, read) -> results.put(name, read.apply(store)));
+        return results;
+    }
+
+    private static void assertCorrectOrRefused(MvccStore store, Map<String, Object> expected, Path file, int offset) {
+        READS.forEach((name, read) -> {
+            try {
+                assertThat(read.apply(store))
+                        .as("%s after a flip at %s, offset %d", name, file, offset)
+                        .isEqualTo(expected.get(name));
+            } catch (UncheckedIOException e) {
+                assertNames(e.getCause(), file, offset);
+            }
+        });
+        assertThatThrownBy(() -> scrub(store))
+                .as("scrub after a flip at %s, offset %d", file, offset)
+                .satisfies(e -> assertNames(e.getCause(), file, offset));
+    }
+
+    private static void assertNames(@Nullable Throwable failure, Path file, int offset) {
+        assertThat(failure).isInstanceOfSatisfying(CorruptStoreException.class, finding -> {
+            assertThat(finding.file()).isEqualTo(file.toString());
+            assertThat(finding.offset()).isLessThanOrEqualTo(offset);
+        });
+    }
+
+    private static MvccStore open(HostileFileSystem files) throws IOException {
+        return MvccStore.open(log(files, "/store"));
+    }
+
+    private static List<Path> segments(HostileFileSystem files) {
+        return files.list(DATA).stream()
+                .filter(name -> name.endsWith(".seg") || name.endsWith(".pack"))
+                .map(DATA::resolve)
+                .toList();
+    }
+
+    /** Flips a bit of a text in the first segment that has it, and returns the action that undoes this. */
+    private static Runnable flip(HostileFileSystem files, String text) {
+        for (Path segment : segments(files)) {
+            int offset = new String(files.content(segment), ISO_8859_1).lastIndexOf(text);
+            if (offset >= 0) {
+                files.flip(segment, offset, 1);
+                return () -> files.flip(segment, offset, 1);
+            }
+        }
+        throw new IllegalArgumentException(text);
+    }
+
+    /** Skips most digits, which make up the large values. */
+    private static int next(byte[] content, int offset, int step) {
+        int next = offset + step;
+        while (next < content.length && Character.isDigit(content[next]) && next % 211 != 0 && content.length > 5000) {
+            next++;
+        }
+        return next;
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @EnumSource
+    void flipWhileOpenIsNeverRead(SampleStore sample) throws IOException {
+        HostileFileSystem files = sample.create();
+        try (MvccStore store = open(files)) {
+            Map<String, Object> expected = readAll(store);
+            assertThat(segments(files)).anyMatch(file -> file.toString().endsWith(".pack"));
+            for (Path file : segments(files)) {
+                byte[] content = files.content(file);
+                for (int offset = 0; offset < content.length; offset = next(content, offset, 3)) {
+                    files.flip(file, offset, 1 << offset % 8);
+                    assertCorrectOrRefused(store, expected, file, offset);
+                    files.flip(file, offset, 1 << offset % 8);
+                }
+            }
+            assertThat(readAll(store)).isEqualTo(expected);
+            assertThat(scrub(store)).isEqualTo(store.sizeBytes());
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void flipInASealedSegmentWhileClosedIsNeverRead(SampleStore sample) throws IOException {
+        HostileFileSystem files = sample.create();
+        Map<String, Object> expected;
+        try (MvccStore store = open(files.copy())) {
+            expected = readAll(store);
+        }
+        int opened = 0;
+        for (Path file : segments(files).subList(0, segments(files).size() - 1)) {
+            byte[] content = files.content(file);
+            for (int offset = 0; offset < content.length; offset = next(content, offset, 61)) {
+                HostileFileSystem damaged = files.copy();
+                damaged.flip(file, offset, 1 << offset % 8);
+                try (MvccStore store = open(damaged)) {
+                    opened++;
+                    assertCorrectOrRefused(store, expected, file, offset);
+                } catch (CorruptStoreException e) {
+                    assertNames(e, file, offset);
+                }
+            }
+        }
+        assertThat(opened).as("starts that did not read the segment").isPositive();
+    }
+
+    @Test
+    void filesWithoutRecordChecksumsOpenInstallAndGrow() throws IOException {
+        HostileFileSystem old = SampleStore.WITHOUT_RECORD_CHECKSUMS.create();
+        HostileFileSystem current = SampleStore.CURRENT.create();
+        try (MvccStore upgraded = open(old);
+                MvccStore reference = open(current);
+                MvccStore follower = MvccStore.open(log(old, "/follower"));
+                MvccStore referenceFollower = MvccStore.open(log(current, "/follower"))) {
+            assertThat(readAll(upgraded)).isEqualTo(readAll(reference));
+            for (MvccStore store : List.of(follower, referenceFollower)) {
+                store.install(SampleStore.CHECKPOINT);
+                store.publish();
+            }
+            assertThat(readAll(follower)).isEqualTo(readAll(referenceFollower));
+            for (MvccStore store : List.of(upgraded, reference)) {
+                overwrite(store, 40);
+                StoreSteps.compactAndPack(store);
+            }
+            assertThat(upgraded.computeHash(0, NEVER)).isEqualTo(reference.computeHash(0, NEVER));
+            assertThat(scrub(upgraded)).isEqualTo(upgraded.sizeBytes());
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void findingSurvivesRestartsUntilTheFileIsRestored(SampleStore sample) throws IOException {
+        HostileFileSystem files = sample.create();
+        Runnable restore = flip(files, "survives");
+        try (MvccStore store = open(files)) {
+            assertThat(store.corruption()).isNotDone();
+            assertThatThrownBy(() -> scrub(store)).hasCauseInstanceOf(CorruptStoreException.class);
+            assertThat(store.corruption()).isDone();
+        }
+        assertThatThrownBy(() -> open(files)).isInstanceOf(CorruptStoreException.class);
+        assertThatThrownBy(() -> open(files)).isInstanceOf(CorruptStoreException.class);
+
+        restore.run();
+        open(files).close();
+        assertThat(files.list(DATA)).doesNotContain("corrupt");
+    }
+
+    @Test
+    void findingInTheLastSyncedFrameIsNotTakenForATornWrite() throws IOException {
+        HostileFileSystem files = new HostileFileSystem();
+        try (MvccStore store = open(files)) {
+            put(store, "key", "canary");
+            store.sync();
+            flip(files, "canary");
+            assertThatThrownBy(() -> range(store, all())).hasCauseInstanceOf(CorruptStoreException.class);
+
+            assertThatThrownBy(() -> open(files.copy())).isInstanceOf(CorruptStoreException.class);
+            assertThat(CheckedStore.damages(files.copy())).isNotEmpty();
+        }
+    }
+
+    @Test
+    void tailIsNotCutIfAMergeHasDroppedWhatItSuperseded() throws IOException {
+        HostileFileSystem files = new HostileFileSystem();
+        try (MvccStore store = open(files)) {
+            put(store, "key", "x".repeat(5000));
+            put(store, "key", "canary");
+            StoreSteps.compactAndPack(store);
+            HostileFileSystem killed = files.copy();
+            flip(killed, "canary");
+
+            assertThat(CheckedStore.damages(killed)).isNotEmpty();
+            assertThatThrownBy(() -> open(killed)).isInstanceOf(CorruptStoreException.class);
+        }
+    }
+
+    @Test
+    void flipWhileAResponseWaitsForItsClientIsNotSent() throws IOException {
+        for (int length : new int[] {100, 3000, 20_000}) {
+            HostileFileSystem files = new HostileFileSystem();
+            try (MvccStore store = open(files)) {
+                put(store, "a", "x".repeat(length));
+                put(store, "b", "x".repeat(length) + "canary");
+                KvView view = StoreSteps.get(store, "b");
+                Change change = StoreSteps.scan(store, 3).getFirst();
+                try (RangeCursor cursor = store.cursor(all(), MemoryBudget.UNLIMITED)) {
+                    cursor.copy(ByteBuffer.allocate(50));
+                    flip(files, "canary");
+                    assertThatThrownBy(() -> copyRest(cursor)).hasCauseInstanceOf(CorruptStoreException.class);
+                }
+                assertThatThrownBy(view::encoded).hasCauseInstanceOf(CorruptStoreException.class);
+                assertThatThrownBy(change::keyValue).hasCauseInstanceOf(CorruptStoreException.class);
+            }
+        }
+    }
+
+    @Test
+    void scrubCoversFramesThatSpanItsSteps() throws IOException {
+        // The second frame's header is before, across and after the end of the first step of 256 KiB.
+        for (int length = 261_820; length < 261_960; length += 20) {
+            HostileFileSystem files = new HostileFileSystem();
+            try (MvccStore store = MvccStore.open(
+                    SegmentLog.open(new SegmentLog.Options(files, Path.of("/store"), 1 << 20, 7, Runnable::run)))) {
+                put(store, "a", "x".repeat(length));
+                put(store, "b", "x".repeat(600_000) + "canary");
+                assertThat(scrub(store)).isEqualTo(store.sizeBytes());
+                flip(files, "canary");
+                assertThatThrownBy(() -> scrub(store)).hasCauseInstanceOf(CorruptStoreException.class);
+            }
+        }
+    }
+}

@@ -1,0 +1,91 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.mvcc;
+
+import static dev.nightjar.core.mvcc.StoreSteps.bytes;
+import static dev.nightjar.core.mvcc.StoreSteps.commit;
+import static dev.nightjar.core.mvcc.StoreSteps.delete;
+import static dev.nightjar.core.mvcc.StoreSteps.put;
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import dev.nightjar.core.storage.FileSystem;
+import dev.nightjar.core.storage.HostileFileSystem;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.Base64;
+import java.util.Objects;
+import java.util.zip.GZIPInputStream;
+
+/** A small store with every kind of record and file, in {@code /store}, and a checkpoint of it. */
+enum SampleStore {
+    CURRENT {
+        @Override
+        HostileFileSystem create() throws IOException {
+            HostileFileSystem files = new HostileFileSystem();
+            files.createDirectories(CHECKPOINT);
+            try (MvccStore store = MvccStore.open(StoreSteps.log(files, "/store"))) {
+                write(store, CHECKPOINT);
+            }
+            return files;
+        }
+    },
+
+    /** The files that {@link #write} produced before records had checksums: paths and their gzipped content. */
+    WITHOUT_RECORD_CHECKSUMS {
+        @Override
+        HostileFileSystem create() throws IOException {
+            HostileFileSystem files = new HostileFileSystem();
+            try (InputStream resource = SampleStore.class.getResourceAsStream("without-record-checksums.txt")) {
+                String text = new String(Objects.requireNonNull(resource).readAllBytes(), US_ASCII);
+                for (String entry : text.split("\\R\\R", -1)) {
+                    String[] parts = entry.split("\\R", 2);
+                    restore(files, Path.of(parts[0]), Base64.getMimeDecoder().decode(parts[1]));
+                }
+            }
+            return files;
+        }
+    };
+
+    static final Path CHECKPOINT = Path.of("/checkpoint");
+    static final int ROW_TYPE = 3;
+
+    abstract HostileFileSystem create() throws IOException;
+
+    static void write(MvccStore store, Path checkpoint) throws IOException {
+        put(store, "oldest", "survives a merge");
+        StoreSteps.overwrite(store, 30);
+        StoreSteps.compactAndPack(store);
+        StoreSteps.putMany(store, 20, "batch");
+        put(store, "large", "0123456789".repeat(900));
+        put(store, "large", "9876543210".repeat(500));
+        WriteTxn txn = store.begin();
+        txn.put(bytes("leased"), ByteBuffer.wrap(bytes("value")), 77);
+        txn.end();
+        store.putRow(ROW_TYPE, bytes("user"), bytes("password"));
+        commit(store);
+        delete(store, "key3");
+        boolean more = true;
+        while (more) {
+            more = store.compaction().imageStep();
+        }
+        put(store, "key4", "newest");
+        store.cut();
+        store.checkpoint(checkpoint);
+        store.putRow(ROW_TYPE, bytes("role"), bytes("permission"));
+        put(store, "key5", "in the active segment");
+    }
+
+    private static void restore(HostileFileSystem files, Path path, byte[] gzipped) throws IOException {
+        files.createDirectories(Objects.requireNonNull(path.getParent()));
+        try (InputStream content = new GZIPInputStream(new ByteArrayInputStream(gzipped));
+                FileSystem.StoreFile file = files.open(path, true)) {
+            file.write(ByteBuffer.wrap(content.readAllBytes()), 0);
+            file.sync();
+        }
+    }
+}
