@@ -43,5 +43,8 @@ public interface LogObserver {
     interface Transfer {
         /** @param arrived whether the snapshot is in place where it was to go */
         void ended(boolean arrived);
+
+        /** Called after {@link #ended} if the receiver responded with a failure, as opposed to being unreachable. */
+        default void rejected() {}
     }
 }

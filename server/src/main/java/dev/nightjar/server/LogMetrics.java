@@ -25,9 +25,16 @@ final class LogMetrics implements LogObserver {
     private final LongAdder bytes = new LongAdder();
     private final RareLines lines = new RareLines(System::nanoTime);
 
+    private volatile Runnable snapshotRejectionListener = () -> {};
+
     LogMetrics(Metrics metrics) {
         this.metrics = metrics;
         metrics.walWriteBytes.follow(bytes::sum);
+    }
+
+    /** Sets what to run when a follower rejects this member's snapshot. */
+    void onSnapshotRejected(Runnable listener) {
+        snapshotRejectionListener = listener;
     }
 
     @Override
@@ -61,7 +68,18 @@ final class LogMetrics implements LogObserver {
 
     @Override
     public Transfer snapshotTo(MemberId follower) {
-        return measured(metrics.network.sentSnapshots, "sent database snapshot", follower);
+        Transfer measured = measured(metrics.network.sentSnapshots, "sent database snapshot", follower);
+        return new Transfer() {
+            @Override
+            public void ended(boolean arrived) {
+                measured.ended(arrived);
+            }
+
+            @Override
+            public void rejected() {
+                snapshotRejectionListener.run();
+            }
+        };
     }
 
     @Override

@@ -17,6 +17,7 @@ import dev.nightjar.server.http.HashPage;
 import dev.nightjar.server.http.HttpFrontend;
 import dev.nightjar.server.http.MonitoringPages;
 import dev.nightjar.server.http.PeerFrontend;
+import dev.nightjar.server.integrity.Scrubber;
 import dev.nightjar.server.node.MemberDisk;
 import dev.nightjar.server.node.MemberRemovedException;
 import dev.nightjar.server.node.Node;
@@ -145,15 +146,17 @@ public final class Nightjar implements AutoCloseable {
             PeerConnections network =
                     PeerPort.connections(config, bootstrap.identity(), addresses, loops, metrics.network);
             undo.push(network::close);
+            LogMetrics log = new LogMetrics(metrics);
             Node node = startNode(
                     MemberSettings.of(config, bootstrap),
                     loops.all(),
                     surroundings.network().apply(bootstrap.identity().memberId(), network),
                     surroundings.disk(),
-                    observers(metrics, slow, tokens));
+                    observers(metrics, log, slow, tokens));
             undo.push(node::close);
             addresses.follow(node.members(), node::needs);
             node.every(TOKEN_CARE, tokens::maintain);
+            startScrubber(config, node, metrics, log);
             MemberChecks checks = new MemberChecks(config, node);
             PeerPort peers = PeerPort.open(config, loops, peerPages(node, checks), network);
             undo.push(peers::close);
@@ -206,9 +209,15 @@ public final class Nightjar implements AutoCloseable {
                 .anyMatch(urls -> ServerUrl.firstSecure(urls) != null);
     }
 
-    private static NodeObservers observers(Metrics metrics, SlowApplies slow, Tokens tokens) {
+    private static void startScrubber(ServerConfig config, Node node, Metrics metrics, LogMetrics log) {
+        Scrubber scrubber = new Scrubber(node.store(), node.maintenanceThread(), metrics, InstantSource.system());
+        scrubber.start(config.storage().scrubInterval());
+        log.onSnapshotRejected(scrubber::requestPass); // the follower may have found a corrupt file
+    }
+
+    private static NodeObservers observers(Metrics metrics, LogMetrics log, SlowApplies slow, Tokens tokens) {
         return new NodeObservers(
-                new LogMetrics(metrics),
+                log,
                 new WatchMetrics(metrics),
                 new MaintenanceMetrics(metrics, InstantSource.system()),
                 new ApplyMetrics(metrics, slow),

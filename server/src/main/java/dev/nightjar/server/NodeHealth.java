@@ -5,6 +5,7 @@
 package dev.nightjar.server;
 
 import dev.nightjar.api.etcdserverpb.AlarmMember;
+import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.server.http.HealthSource;
@@ -35,6 +36,9 @@ final class NodeHealth implements HealthSource {
 
     @Override
     public Set<String> alarms() {
+        if (node.store().corruption().isDone()) {
+            return Set.of(AlarmType.CORRUPT.name()); // of this member only, which is about to stop
+        }
         return node.alarms().all().stream()
                 .map(AlarmMember::getAlarm)
                 .map(Enum::name)

@@ -263,7 +263,8 @@ final class GrpcCall extends StreamCall implements RawCall, StreamOwner {
 
     private void onHandlerFailure(Throwable failure) {
         LOG.error("{} failed", method.fullName(), failure);
-        fail(BROKEN);
+        Listener current = listener;
+        fail(current == null ? BROKEN : current.statusOf(failure, BROKEN));
     }
 
     private void end(State last, Status status) {

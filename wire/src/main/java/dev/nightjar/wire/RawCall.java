@@ -98,5 +98,10 @@ public interface RawCall extends CallConnection {
 
         /** The call takes bytes again after {@link RawCall#isWritable} was false. */
         default void onWritable() {}
+
+        /** Returns the status that ends the call after the handler has thrown; {@code fallback} by default. */
+        default Status statusOf(Throwable failure, Status fallback) {
+            return fallback;
+        }
     }
 }

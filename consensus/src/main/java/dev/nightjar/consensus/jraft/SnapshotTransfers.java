@@ -16,7 +16,13 @@ final class SnapshotTransfers {
     private SnapshotTransfers() {}
 
     static void watch(Transfer transfer, CompletableFuture<ByteBuffer> answer) {
-        var _ = answer.whenComplete((bytes, _) -> transfer.ended(hasArrived(bytes)));
+        var _ = answer.whenComplete((bytes, _) -> {
+            boolean arrived = hasArrived(bytes);
+            transfer.ended(arrived);
+            if (bytes != null && !arrived) {
+                transfer.rejected();
+            }
+        });
     }
 
     private static boolean hasArrived(@Nullable ByteBuffer answer) {

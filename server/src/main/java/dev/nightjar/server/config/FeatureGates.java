@@ -27,7 +27,7 @@ public record FeatureGates(SortedMap<String, Boolean> given) {
     static final String LEASE_CHECKPOINT = "LeaseCheckpoint";
     static final String LEASE_CHECKPOINT_PERSIST = "LeaseCheckpointPersist";
 
-    /** Off if nothing is said. */
+    /** Off if nothing is said, except {@link #COMPACT_HASH_CHECK}: the hashes are computed in any case. */
     private static final Set<String> ALPHA = Set.of(
             COMPACT_HASH_CHECK,
             INITIAL_CORRUPT_CHECK,
@@ -84,7 +84,7 @@ public record FeatureGates(SortedMap<String, Boolean> given) {
 
     /** Whether {@code name} is on. */
     public boolean isOn(String name) {
-        return given.getOrDefault(name, BETA.contains(name));
+        return given.getOrDefault(name, BETA.contains(name) || name.equals(COMPACT_HASH_CHECK));
     }
 
     /** All there are, each with its stage as etcd calls it. */

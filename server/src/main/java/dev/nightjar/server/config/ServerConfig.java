@@ -185,6 +185,7 @@ public record ServerConfig(
      * @param startDefragMegabytes what a defragmentation at the start must be able to free, zero for none
      * @param maxSnapshots as given; files that nothing needs are removed in any case
      * @param maxWals as given; likewise
+     * @param scrubInterval between two background verifications of the store, zero for none
      */
     public record Storage(
             long quotaBackendBytes,
@@ -192,7 +193,8 @@ public record ServerConfig(
             Compaction compaction,
             long startDefragMegabytes,
             long maxSnapshots,
-            long maxWals) {
+            long maxWals,
+            Duration scrubInterval) {
 
         /** The quota in bytes; {@link Long#MAX_VALUE} if there is none. */
         public long quotaBytes() {

@@ -31,6 +31,13 @@ final class StorageFlags {
             "0",
             "Defragment after the start, while the server serves, if that frees at least so many"
                     + " megabytes. 0 means never.");
+    static final Flag<Duration> SCRUB_INTERVAL = new Flag<>(
+            STORAGE,
+            "scrub-interval",
+            FlagType.DURATION,
+            "1h0m0s",
+            "Time between the starts of background passes that verify the whole store. The first begins a"
+                    + " second after the start. 0 means none; reads verify checksums in any case.");
     static final Flag<Duration> BACKEND_BATCH_INTERVAL = new Flag<>(
             STORAGE,
             "backend-batch-interval",
@@ -52,6 +59,7 @@ final class StorageFlags {
             QUOTA_BACKEND_BYTES,
             UNSAFE_NO_FSYNC,
             BOOTSTRAP_DEFRAG_THRESHOLD_MEGABYTES,
+            SCRUB_INTERVAL,
             BACKEND_BATCH_INTERVAL,
             BACKEND_BATCH_LIMIT,
             BACKEND_BBOLT_FREELIST_TYPE,
@@ -66,6 +74,7 @@ final class StorageFlags {
                 CompactionFlags.read(flags),
                 flags.get(BOOTSTRAP_DEFRAG_THRESHOLD_MEGABYTES),
                 flags.get(RaftFlags.MAX_SNAPSHOTS),
-                flags.get(RaftFlags.MAX_WALS));
+                flags.get(RaftFlags.MAX_WALS),
+                flags.get(SCRUB_INTERVAL));
     }
 }

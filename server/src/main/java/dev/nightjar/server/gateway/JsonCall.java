@@ -217,7 +217,7 @@ final class JsonCall implements RawCall, HttpCall.Listener {
             task.run();
         } catch (RuntimeException | Error e) {
             LOG.error("{} failed", target.name(), e);
-            fail(BROKEN);
+            fail(listener.statusOf(e, BROKEN));
         }
     }
 

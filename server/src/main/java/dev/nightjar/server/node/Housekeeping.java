@@ -10,14 +10,20 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.storage.CorruptStoreException;
 import io.netty.channel.EventLoop;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** What a member does by itself, again and again or when something happens, beside what clients ask for. */
 final class Housekeeping {
+    private static final Logger LOG = LoggerFactory.getLogger(Housekeeping.class);
+
     private static final long EXPIRY_CHECK_MILLIS = 500;
 
     /** Short beside an election, after which entries have to go to another leader. */
@@ -28,6 +34,9 @@ final class Housekeeping {
 
     /** Few members come and go, and whoever starts one waits for longer. */
     private static final long MEMBERS_CHECK_MILLIS = 100;
+
+    /** Lets the request that found corruption receive its error before the member stops. */
+    private static final long CORRUPTION_STOP_DELAY_MILLIS = 250;
 
     private final NodeParts parts;
 
@@ -45,6 +54,7 @@ final class Housekeeping {
                 new Followers(parts.consensus, parts.network)::needLog,
                 parts.consensus::snapshot));
         closeWhen(parts.events.stopped(), parts.batcher, parts.router);
+        var _ = store.corruption().thenAccept(this::stopSoon);
         parts.maintenance.start();
         FreshSnapshot snapshot = parts.freshSnapshot();
         new FullDisk(
@@ -92,6 +102,19 @@ final class Housekeeping {
         if (automatic != null) {
             automatic.start();
         }
+    }
+
+    /** Stops only this member: the CORRUPT alarm would block writes on the healthy members too. */
+    private void stopSoon(CorruptStoreException finding) {
+        LOG.atError()
+                .addKeyValue("path", finding.file())
+                .addKeyValue("offset", finding.offset())
+                .addKeyValue("error", finding.what())
+                .addKeyValue("remedy", Corruption.REMEDY)
+                .log("found corrupt data; stopping this member");
+        var _ = parts.threads
+                .ticker()
+                .schedule(() -> parts.events.failed(finding), CORRUPTION_STOP_DELAY_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /** A member that cannot go on takes no more writes, also while nobody has closed it yet. */

@@ -32,6 +32,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -245,6 +246,11 @@ public final class Node implements AutoCloseable {
     /** Runs a task again and again that may read files. */
     public void every(Duration pause, Runnable task) {
         parts.threads.readEvery(Math.max(1, pause.toMillis()), task);
+    }
+
+    /** The thread that compacts the store and merges its segments. */
+    public ScheduledExecutorService maintenanceThread() {
+        return parts.threads.maintenance();
     }
 
     /** The watch shard of a loop; its methods are for that loop only. */

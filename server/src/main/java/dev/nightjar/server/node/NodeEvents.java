@@ -123,7 +123,11 @@ final class NodeEvents implements NodeStateMachine.Listener {
     @Override
     public void failed(Throwable cause) {
         if (!stopped.isDone()) {
-            LOG.atError().setCause(cause).log("the member cannot go on"); // first, as the process may end at once
+            // Log first, as the process may end at once.
+            LOG.atError()
+                    .setCause(cause)
+                    .addKeyValue("error", Corruption.describe(cause))
+                    .log("the member cannot go on");
             stopped.complete(cause);
         }
     }

@@ -89,7 +89,7 @@ final class NodeFiles implements AutoCloseable {
                     openStore(directory, disk.store(reserve::makeRoom), leases, background));
             return files;
         } catch (IOException | RuntimeException e) {
-            throw new UnusableFilesException("cannot open the store: " + e.getMessage(), e);
+            throw new UnusableFilesException("cannot open the store: " + Corruption.describe(e), e);
         } finally {
             if (files == null) {
                 if (log != null) {
@@ -176,7 +176,7 @@ final class NodeFiles implements AutoCloseable {
                 }
             }
         } catch (IOException e) {
-            throw new UnusableFilesException("cannot open the log: " + e.getMessage(), e);
+            throw new UnusableFilesException("cannot open the log: " + Corruption.describe(e), e);
         }
     }
 

@@ -6,7 +6,6 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.core.mvcc.KvHash;
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.storage.CorruptStoreException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -285,8 +284,10 @@ final class StoreMaintenance {
             if (!compacting || blocked) {
                 packed(null);
             }
-        } catch (CorruptStoreException | RuntimeException | Error e) {
-            failure.accept(e);
+        } catch (RuntimeException | Error e) {
+            if (!store.corruption().isDone()) { // otherwise the member stops after the clients have their error
+                failure.accept(e);
+            }
             packed(new IllegalStateException(e));
         } catch (IOException e) {
             if (lending.test(e)) {

@@ -112,6 +112,13 @@ public final class Metrics extends MetricFamilies {
     public final LiveGauge removedBytes = live(
             "nightjar_store_removed_bytes",
             "Bytes of deleted files that may still be read, so that the disk keeps them.");
+    public final CounterDataPoint scrubbedBytes =
+            counter("nightjar_store_scrubbed_bytes_total", "Bytes of the store verified in the background.");
+    public final CounterDataPoint scrubFailures =
+            counter("nightjar_store_scrub_failures_total", "Scrub passes that ended at a corrupt or unreadable file.");
+    public final LiveGauge lastScrub = live(
+            "nightjar_store_last_scrub_timestamp_seconds",
+            "Unix time at which the last complete scrub pass ended, 0 if there was none.");
     public final LiveGauge requestBudgetUsed = live(
             "nightjar_request_budget_used_bytes", "Memory reserved for client connections, open calls and requests.");
     public final LiveGauge requestBudgetLimit = live(

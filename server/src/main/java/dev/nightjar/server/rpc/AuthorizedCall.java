@@ -272,7 +272,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
                 resume();
             } catch (RuntimeException | Error e) { // the transport does this for messages that it delivers itself
                 LOG.atError().setCause(e).log("a call failed");
-                refuse(UnaryCall.BROKEN);
+                refuse(statusOf(e, UnaryCall.BROKEN));
             }
         }
     }
@@ -336,6 +336,11 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         if (listener != null) {
             listener.onCancel(status);
         }
+    }
+
+    @Override
+    public Status statusOf(Throwable failure, Status fallback) {
+        return Errors.status(failure, fallback);
     }
 
     @Override

@@ -5,6 +5,7 @@
 package dev.nightjar.server.rpc;
 
 import dev.nightjar.core.ApiError;
+import dev.nightjar.server.node.Corruption;
 import io.grpc.Status;
 import java.util.EnumMap;
 import java.util.Locale;
@@ -30,6 +31,11 @@ final class Errors {
             code.append(word.charAt(0)).append(word.substring(1).toLowerCase(Locale.ROOT));
         }
         return "rpc error: code = " + code + " desc = " + error.text();
+    }
+
+    /** Returns etcd's corruption error if corrupt stored bytes caused the failure, otherwise {@code fallback}. */
+    static Status status(Throwable failure, Status fallback) {
+        return Corruption.find(failure) == null ? fallback : status(ApiError.CORRUPT);
     }
 
     static Status status(ApiError error) {

@@ -121,7 +121,7 @@ final class KvReplies {
         ByteBuf out = call.buffer(Math.toIntExact(maxRangeBytes(result, keysOnly)));
         int start = Proto.begin(out);
         headers.write(out, revision);
-        writeKvs(out, result, keysOnly);
+        releaseOnFailure(out, () -> writeKvs(out, result, keysOnly));
         writeTotals(out, result.more(), result.count());
         Proto.end(out, start);
         return out;
@@ -132,7 +132,7 @@ final class KvReplies {
         ByteBuf out = call.buffer(Math.toIntExact(FIXED_BYTES + range.bytes()));
         int start = Proto.begin(out);
         headers.write(out, revision);
-        copy(range, out);
+        releaseOnFailure(out, () -> copy(range, out));
         writeTotals(out, range.more(), range.count());
         Proto.end(out, start);
         return out;
@@ -145,11 +145,10 @@ final class KvReplies {
 
     private static void writeKvs(ByteBuf out, RangeResult result, boolean keysOnly) {
         for (KvView kv : result.kvs()) {
-            ByteBuffer encoded = kv.encoded();
-            int length = length(kv, keysOnly);
+            ByteBuffer encoded = keysOnly ? kv.encodedWithoutValue() : kv.encoded();
             out.writeByte(TAG_RANGE_KV);
-            Proto.writeVarint(out, length);
-            out.writeBytes(encoded.limit(encoded.position() + length));
+            Proto.writeVarint(out, encoded.remaining());
+            out.writeBytes(encoded);
         }
     }
 
@@ -189,7 +188,7 @@ final class KvReplies {
         /** The whole answer, framed. */
         ByteBuf write(RawCall call, LongRead read) {
             ByteBuf out = call.buffer(Math.toIntExact(FIXED_BYTES + messageBytes()));
-            writePiece(out, read, true);
+            releaseOnFailure(out, () -> writePiece(out, read, true));
             return out;
         }
 
@@ -206,6 +205,16 @@ final class KvReplies {
             }
             out.writeBytes(tail);
             return true;
+        }
+    }
+
+    /** Copying from the store fails on a corrupt record. */
+    private static void releaseOnFailure(ByteBuf out, Runnable copy) {
+        try {
+            copy.run();
+        } catch (RuntimeException e) {
+            out.release();
+            throw e;
         }
     }
 
@@ -235,7 +244,7 @@ final class KvReplies {
         out.writeByte(TAG_STREAMED_RANGE);
         Proto.writeVarint(out, length);
         out.writeBytes(outline.head());
-        copy(piece, out);
+        releaseOnFailure(out, () -> copy(piece, out));
         out.writeBytes(outline.tail());
         Proto.end(out, start);
         return out;

@@ -118,7 +118,7 @@ public final class MaintenanceService {
                 LOG.atWarn().addKeyValue("error", problem.toString()).log("failed to defragment");
                 Status status = problem instanceof RejectedExecutionException
                         ? Errors.status(node.isClosing() ? ApiError.STOPPED : ApiError.TOO_MANY_REQUESTS)
-                        : Status.UNKNOWN.withDescription(problem.getMessage());
+                        : Errors.status(problem, Status.UNKNOWN.withDescription(problem.getMessage()));
                 call.raw().loop().execute(() -> call.finish(status));
                 return;
             }

@@ -108,7 +108,7 @@ final class ObserveCall implements RawCall.Listener {
             return () -> follow(election, leader, revision);
         } catch (RuntimeException | Error e) {
             LOG.atError().setCause(e).log("the leader of an election could not be read");
-            return () -> end(UnaryCall.BROKEN);
+            return () -> end(Errors.status(e, UnaryCall.BROKEN));
         }
     }
 

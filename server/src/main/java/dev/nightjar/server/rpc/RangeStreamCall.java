@@ -169,7 +169,8 @@ final class RangeStreamCall implements RawCall.Listener {
             return () -> finish(Errors.status(ApiError.FUTURE_REVISION));
         } catch (RuntimeException | Error e) {
             LOG.atError().setCause(e).log("a streamed range failed");
-            return () -> finish(Status.INTERNAL.withDescription("range stream failed: " + e.getMessage()));
+            return () ->
+                    finish(Errors.status(e, Status.INTERNAL.withDescription("range stream failed: " + e.getMessage())));
         }
     }
 

@@ -337,7 +337,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
             return;
         }
         LOG.atError().setCause(cause).log("a watch stream cannot be served any more");
-        end(Status.INTERNAL.withDescription("watch stream failed: " + cause.getMessage()));
+        end(Errors.status(cause, Status.INTERNAL.withDescription("watch stream failed: " + cause.getMessage())));
     }
 
     private ResponseBuffer buffer() {

@@ -168,7 +168,7 @@ final class SnapshotCall implements RawCall.Listener {
         } catch (RuntimeException | Error e) {
             return () -> {
                 LOG.atError().setCause(e).log("a snapshot failed");
-                finish(UnaryCall.BROKEN);
+                finish(Errors.status(e, UnaryCall.BROKEN));
             };
         }
     }

@@ -311,10 +311,10 @@ final class UnaryCall implements RawCall.Listener {
         release();
     }
 
-    /** Ends the call because of a mistake of ours. */
+    /** Ends the call because of a mistake of ours, or of corrupt files. */
     void broken(Throwable failure) {
         LOG.atError().setCause(failure).log("a call failed");
-        finish(BROKEN);
+        finish(Errors.status(failure, BROKEN));
     }
 
     private Runnable readOrFail(Supplier<Runnable> read) {

@@ -127,11 +127,6 @@ final class LocalFileSystem implements FileSystem {
         }
 
         @Override
-        public long stamp() {
-            return file.stamp();
-        }
-
-        @Override
         public void sync() throws IOException {
             disk.sync(changes, file::sync);
         }

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.testing;
 
-import java.nio.file.Path;
 import dev.nightjar.server.Nightjar;
 import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.Surroundings;
@@ -13,6 +12,7 @@ import dev.nightjar.server.node.MemberRemovedException;
 import dev.nightjar.server.observe.Metrics;
 import dev.nightjar.wire.EventLoops;
 import io.netty.channel.EventLoop;
+import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.Supplier;
@@ -31,11 +31,12 @@ public final class LocalMember {
     private static final Logger LOG = LoggerFactory.getLogger(LocalMember.class);
 
     private final int number;
-        private final Firewall firewall;
+    private final Firewall firewall;
     private final LocalDisk disk;
     private volatile ServerConfig config;
     private volatile @Nullable Running running;
     private volatile boolean removed;
+    private volatile CompletableFuture<Throwable> stopped = new CompletableFuture<>();
 
     /** Opened to let a member go on that stands still; null if it does not. Guarded by this. */
     private @Nullable CountDownLatch gate;
@@ -74,6 +75,11 @@ public final class LocalMember {
     public boolean isRunning() {
         Running now = running;
         return now != null && !now.server.stopped().isDone();
+    }
+
+    /** Completes with the reason when the most recently started server stops by itself. */
+    CompletableFuture<Throwable> stopped() {
+        return stopped;
     }
 
     /** Whether it has stopped because it was removed from the cluster. */
@@ -116,6 +122,7 @@ public final class LocalMember {
         Surroundings surroundings = new Surroundings(maker, plug::connect, disk.asMemberDisk());
         Nightjar server = Nightjar.start(config, new Metrics(), surroundings);
         running = new Running(server, loops.join(), plug);
+        stopped = server.stopped();
         var _ = server.stopped()
                 .thenAcceptAsync(
                         reason -> failed(server, reason),

@@ -20,6 +20,7 @@ class FeatureGatesTest {
         assertThat(gates.text()).isEmpty();
         assertThat(gates.isOn("InitialCorruptCheck")).isFalse();
         assertThat(gates.isOn("FastLeaseKeepAlive")).isTrue();
+        assertThat(gates.isOn("CompactHashCheck")).isTrue();
     }
 
     @Test

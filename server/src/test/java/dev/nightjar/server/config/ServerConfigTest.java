@@ -38,7 +38,8 @@ class ServerConfigTest {
                         new ServerConfig.Compaction(ServerConfig.CompactionMode.PERIODIC, 0, 0, Duration.ZERO),
                         0,
                         5,
-                        5));
+                        5,
+                        Duration.ofHours(1)));
         assertThat(config.storage().quotaBytes()).isEqualTo(2_147_483_648L);
         assertThat(config.requests()).isEqualTo(new ServerConfig.Requests(1_572_864, 128, Duration.ofMinutes(10)));
         assertThat(config.client().grpc())

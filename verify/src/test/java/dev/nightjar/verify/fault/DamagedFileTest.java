@@ -15,7 +15,6 @@ import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
-import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -32,8 +31,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * One byte of Nightjar's own files is changed while the server is down. It may refuse to start, naming file and offset,
- * or serve; but no read may ever answer with what was not written.
+ * One byte of Nightjar's own files is changed while the server is down. It exits, naming file and offset.
  */
 class DamagedFileTest {
     private static final int KEYS = 2_000;
@@ -61,10 +59,7 @@ class DamagedFileTest {
             Path log = largest(server.dataDirectory().resolve("wal"));
             flip(log, dataEnd(log) / 2);
             server.launch();
-            assertThat(server.awaitExit(ServerUnderTest.START_LIMIT)).isEqualTo(1);
-            assertThat(String.join("\n", server.output().lines()))
-                    .contains(log.getFileName().toString())
-                    .contains("offset");
+            assertExitsNaming(server, log);
         }
     }
 
@@ -96,23 +91,16 @@ class DamagedFileTest {
     }
 
     @Test
-    void a_damaged_record_of_the_store_is_never_served() throws IOException {
+    void a_damaged_record_of_the_store_ends_the_process_without_a_read() throws IOException {
         try (ServerUnderTest server = ServerKind.NIGHTJAR.on(directory, List.of())) {
             write(server);
             var _ = server.terminate();
             Path segment = largest(server.dataDirectory().resolve("store"));
             flip(segment, dataEnd(segment) / 2);
             server.launch();
-            try {
-                server.output().await(ServerUnderTest.READY, ServerUnderTest.START_LIMIT);
-            } catch (AssertionError refused) {
-                assertThat(server.awaitExit(ServerUnderTest.START_LIMIT)).isEqualTo(1);
-                assertThat(String.join("\n", server.output().lines()))
-                        .contains(segment.getFileName().toString())
-                        .contains("offset");
-                return;
-            }
-            assertReadsAreRight(server);
+            assertExitsNaming(server, segment); // found by the start or by the scrubber
+            server.launch();
+            assertExitsNaming(server, segment);
         }
     }
 
@@ -142,22 +130,23 @@ class DamagedFileTest {
         return ByteString.copyFrom(bytes);
     }
 
-    /** Every key must answer with its value or not at all. */
     private static void assertReadsAreRight(ServerUnderTest server) {
-        int refused = 0;
         try (ApiClient api = new ApiClient(server.endpoint())) {
             for (int i = 0; i < KEYS; i++) {
-                try {
-                    RangeResponse response = api.kv()
-                            .range(RangeRequest.newBuilder().setKey(key(i)).build());
-                    assertThat(response.getKvsCount()).isEqualTo(1);
-                    assertThat(response.getKvs(0).getValue()).isEqualTo(value(i));
-                } catch (StatusRuntimeException e) {
-                    refused++;
-                }
+                RangeResponse response =
+                        api.kv().range(RangeRequest.newBuilder().setKey(key(i)).build());
+                assertThat(response.getKvsCount()).isEqualTo(1);
+                assertThat(response.getKvs(0).getValue()).isEqualTo(value(i));
             }
         }
-        assertThat(refused).as("keys that cannot be read").isLessThan(KEYS / 2);
+    }
+
+    private static void assertExitsNaming(ServerUnderTest server, Path file) {
+        assertThat(server.awaitExit(ServerUnderTest.START_LIMIT)).isEqualTo(1);
+        assertThat(server.output().lines())
+                .anyMatch(line -> line.contains(file.getFileName().toString())
+                        && line.contains("offset")
+                        && line.contains("remove this member"));
     }
 
     private static Path largest(Path folder) throws IOException {

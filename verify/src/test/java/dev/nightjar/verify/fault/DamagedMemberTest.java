@@ -126,12 +126,7 @@ class DamagedMemberTest {
 
     @Test
     void it_is_found_by_the_hashes_of_a_compaction() throws IOException {
-        try (Cluster cluster = Cluster.start(
-                ServerKind.NIGHTJAR,
-                directory,
-                3,
-                "--feature-gates=CompactHashCheck=true",
-                "--compact-hash-check-time=1s")) {
+        try (Cluster cluster = Cluster.start(ServerKind.NIGHTJAR, directory, 3, "--compact-hash-check-time=1s")) {
             int damaged = damageOne(cluster);
             cluster.server(damaged).start();
             ApiClient leader = cluster.api(cluster.leader());

@@ -110,6 +110,7 @@ class ReturningMemberTest {
                                 .count()
                         > 3;
             });
+            sender.output().await("finished scrubbing the store", LIMIT);
             switch (damage) {
                 case RECORDS -> damageOldestSegment(sender.dataDirectory());
                 case VOTERS -> damageVoter(sender.dataDirectory(), voter);
@@ -118,6 +119,13 @@ class ReturningMemberTest {
             cluster.server(away).launch();
             assertThat(cluster.server(away).output().await("it is damaged", LIMIT))
                     .contains("failed to receive database snapshot");
+            if (damage == Damage.RECORDS) {
+                assertThat(sender.awaitExit(LIMIT))
+                        .as("the rejection starts a scrub")
+                        .isEqualTo(1);
+                assertThat(sender.output().lines())
+                        .anyMatch(line -> line.contains("found corrupt data") && line.contains(".seg"));
+            }
             cluster.server(away).kill();
             sender.kill();
             cluster.server(away).start();
