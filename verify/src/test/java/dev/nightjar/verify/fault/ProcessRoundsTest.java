@@ -42,6 +42,7 @@ class ProcessRoundsTest {
         "--strict-reconfig-check=false", // it wants members to be well for seconds
         "--quota-backend-bytes=" + Operator.QUOTA_BYTES,
         "--max-request-bytes=" + Operator.MAX_REQUEST_BYTES,
+        "--compact-hash-check-time=1s",
         "--watch-progress-notify-interval=200ms",
         "-Dnightjar.test.segment-bytes=65536"
     };
