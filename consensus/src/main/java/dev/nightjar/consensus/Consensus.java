@@ -6,6 +6,7 @@ package dev.nightjar.consensus;
 
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -43,6 +44,18 @@ public interface Consensus extends AutoCloseable {
      * since the last.
      */
     CompletableFuture<Long> snapshot();
+
+    /** Returns the work without which this member makes no progress: writing the log and the vote, and applying. */
+    default List<Activity> activities() {
+        return List.of();
+    }
+
+    /**
+     * Sets whether this member may lead. An ineligible member rejects proposals and starts no elections, but still
+     * votes and follows. If it leads, it has half an election timeout for {@link #transferLeadership} and then stops
+     * sending heartbeats. Needs neither the disk nor any lock.
+     */
+    default void setEligible(boolean eligible) {}
 
     /** Changes who takes part. An implementation for a fixed set of members may leave this out. */
     default Membership membership() {

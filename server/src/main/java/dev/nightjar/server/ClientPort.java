@@ -119,7 +119,11 @@ final class ClientPort {
         HttpHandler pages = outside.http().apply(json);
         List<ServerUrl> httpUrls = config.http().listenUrls();
         builder.http(httpUrls.isEmpty() ? pages : HttpPort.ELSEWHERE);
-        builder.service(new HealthService(node::isLearner).definition());
+        HealthService health = new HealthService(node::isLearner, () -> node.storageFault() == null);
+        var _ = loops.all()
+                .getFirst()
+                .scheduleWithFixedDelay(health::refresh, lookMillis, lookMillis, TimeUnit.MILLISECONDS);
+        builder.service(health.definition());
         if (config.client().grpc().reflection()) {
             ReflectionService.METHODS.forEach(method -> builder.rare(method, ClientPort::reflection));
         }

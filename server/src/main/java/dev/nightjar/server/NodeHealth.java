@@ -9,6 +9,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.server.http.HealthSource;
 import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.StorageFault;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
@@ -42,6 +43,11 @@ final class NodeHealth implements HealthSource {
     }
 
     @Override
+    public @Nullable StorageFault storageFault() {
+        return node.storageFault();
+    }
+
+    @Override
     public boolean leaderKnown() {
         return node.leaderKnown();
     }
@@ -59,6 +65,10 @@ final class NodeHealth implements HealthSource {
 
     @Override
     public CompletableFuture<@Nullable String> linearizableRead() {
+        StorageFault fault = node.storageFault();
+        if (fault != null) {
+            return CompletableFuture.completedFuture(fault.reason()); // the read could wait until it times out
+        }
         if (!waitingReads.tryAcquire()) {
             return CompletableFuture.completedFuture(text(node.leaderKnown() ? lastReadError : ApiError.NO_LEADER));
         }

@@ -7,6 +7,7 @@ package dev.nightjar.server;
 import dev.nightjar.core.apply.OperationCounts;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.StorageFault;
 import dev.nightjar.server.observe.Metrics;
 
 /** Shows a node's figures: each is read where it lives when somebody asks. Stateless. */
@@ -17,6 +18,8 @@ final class NodeMetrics {
         metrics.hasLeader.follow(() -> node.leaderKnown() ? 1 : 0);
         metrics.isLeader.follow(() -> node.status().leading() ? 1 : 0);
         metrics.isLearner.follow(() -> node.status().learner() ? 1 : 0);
+        metrics.stalled.follow(() -> node.storageFault() instanceof StorageFault fault && fault.stalled() ? 1 : 0);
+        metrics.diskFull.follow(() -> node.isDiskFull() ? 1 : 0);
         metrics.leaderChangesSeen.follow(node::leaderChanges);
         metrics.proposalsCommitted.follow(() -> node.status().committedIndex());
         metrics.proposalsApplied.follow(() -> node.status().appliedIndex());

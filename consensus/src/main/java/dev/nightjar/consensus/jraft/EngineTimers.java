@@ -27,7 +27,6 @@ import org.jspecify.annotations.Nullable;
 @SPI(name = "nightjar", priority = 100)
 public final class EngineTimers implements RaftTimerFactory {
 
-    /** Two, so that one election that waits for the disk does not hold up heartbeats. */
     private static final int THREADS = 2;
 
     private static final ScheduledThreadPoolExecutor EXECUTOR = executor();
@@ -43,6 +42,14 @@ public final class EngineTimers implements RaftTimerFactory {
             var _ = future.whenComplete((_, _) -> end.cancel(false));
         }
         return future;
+    }
+
+    /**
+     * JRaft's timeouts take the node lock or wait for the log, so they block for as long as the disk does. They must not
+     * do that on the threads that all members of the process share.
+     */
+    private static Runnable detached(Runnable task) {
+        return () -> Thread.ofVirtual().name("consensus-timeout").start(task);
     }
 
     private static ScheduledThreadPoolExecutor executor() {
@@ -99,7 +106,7 @@ public final class EngineTimers implements RaftTimerFactory {
         @Override
         public Timeout newTimeout(TimerTask task, long delay, TimeUnit unit) {
             ScheduledTimeout timeout = new ScheduledTimeout(this, task);
-            timeout.future = EXECUTOR.schedule(timeout, delay, unit);
+            timeout.future = EXECUTOR.schedule(detached(timeout), delay, unit);
             return timeout;
         }
 
@@ -163,7 +170,7 @@ public final class EngineTimers implements RaftTimerFactory {
     private static final class SharedScheduler implements Scheduler {
         @Override
         public ScheduledFuture<?> schedule(Runnable command, long delay, TimeUnit unit) {
-            return EXECUTOR.schedule(command, delay, unit);
+            return EXECUTOR.schedule(detached(command), delay, unit);
         }
 
         @Override

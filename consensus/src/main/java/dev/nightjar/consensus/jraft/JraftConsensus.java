@@ -5,12 +5,14 @@
 package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.NodeManager;
+import com.alipay.sofa.jraft.core.State;
 import com.alipay.sofa.jraft.entity.EnumOutter.ErrorType;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.rpc.ProtobufMsgFactory;
+import dev.nightjar.consensus.Activity;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.ConsensusEngine;
@@ -67,6 +69,7 @@ public final class JraftConsensus implements Consensus {
     private final SnapshotRequests snapshots;
     private final EarlyElection earlyElection;
     private final Membership membership;
+    private final Eligibility eligibility;
 
     /** Short tasks that may wait for the engine's locks; never rejects one. */
     private final Executor executor =
@@ -76,6 +79,7 @@ public final class JraftConsensus implements Consensus {
     private final ReentrantReadWriteLock gate = new ReentrantReadWriteLock();
 
     private volatile boolean stopped;
+    private volatile List<Activity> activities = List.of();
 
     /** Set by the thread that starts. */
     private @Nullable SegmentedLog log;
@@ -88,7 +92,9 @@ public final class JraftConsensus implements Consensus {
     private JraftConsensus(ConsensusConfig config, StateMachine stateMachine, Transport transport) {
         this.config = config;
         this.transport = transport;
-        this.driver = new StateMachineDriver(stateMachine, config.self(), ownLog, this::status);
+        this.driver = new StateMachineDriver(stateMachine, config.self(), ownLog, this::appliedStatus);
+        this.eligibility = new Eligibility(
+                System::nanoTime, Duration.ofMillis(config.timing().election().toMillis() / 2));
         this.receiver = new RequestReceiver(
                 executor,
                 config.instruments().logObserver(),
@@ -207,10 +213,12 @@ public final class JraftConsensus implements Consensus {
                     var _ = barriers.next(); // which is a round of heartbeats
                 });
         MemberOptions options = EngineSettings.of(config, transport, commitNews, executor);
-        options.setServiceFactory(new StorageFactory(
-                new LogStorageAdapter(opened, found.configurations(), driver::failing, members, ownLog::grown),
-                vote,
-                stateMachine));
+        LogStorageAdapter storage =
+                new LogStorageAdapter(opened, found.configurations(), driver::failing, members, ownLog::grown);
+        options.setServiceFactory(new StorageFactory(storage, vote, stateMachine));
+        activities = List.of(storage.activity(), vote.activity(), driver.activity());
+        options.setSendFilter(eligibility::maySend);
+        receiver.setFilter(eligibility::mayReceive);
         options.setFsm(driver);
         driver.connect(this::roleChanged, members::refreshSoon, commitNews::committed, this::stop);
         transport.start(receiver);
@@ -249,7 +257,7 @@ public final class JraftConsensus implements Consensus {
      * is elected again without this member may cause such a note.
      */
     private boolean takeHere(MemberId from, Runnable request) {
-        return from.equals(driver.role().leader()) && node.tryHere(request);
+        return eligibility.isEligible() && from.equals(driver.role().leader()) && node.tryHere(request);
     }
 
     private void stop(Throwable cause) {
@@ -278,7 +286,7 @@ public final class JraftConsensus implements Consensus {
                 return ProposalFailure.STOPPED;
             }
             Role role = driver.role();
-            if (!role.leading() || role.term() != term) {
+            if (!role.leading() || role.term() != term || !eligibility.isEligible()) {
                 return ProposalFailure.NOT_LEADER;
             }
             if (!window.tryEnter(size)) {
@@ -312,8 +320,29 @@ public final class JraftConsensus implements Consensus {
     }
 
     @Override
+    public List<Activity> activities() {
+        return activities;
+    }
+
+    @Override
+    public void setEligible(boolean eligible) {
+        eligibility.set(eligible);
+    }
+
+    @Override
     public ConsensusStatus status() {
         Role role = driver.role();
+        // Role changes queue behind entries, so a blocked apply thread never reports that leadership has ended.
+        boolean deposed = role.leading() && (!eligibility.isEligible() || node.getNodeState() != State.STATE_LEADER);
+        return status(deposed ? new Role(role.term(), null, false) : role);
+    }
+
+    /** The status with the role that the apply thread saw last. */
+    private ConsensusStatus appliedStatus() {
+        return status(driver.role());
+    }
+
+    private ConsensusStatus status(Role role) {
         long applied = driver.appliedIndex();
         return new ConsensusStatus(
                 role.term(),

@@ -12,6 +12,7 @@ import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.error.LogEntryCorruptedException;
 import com.alipay.sofa.jraft.option.LogStorageOptions;
 import com.alipay.sofa.jraft.storage.LogStorage;
+import dev.nightjar.consensus.Activity;
 import dev.nightjar.consensus.log.LogRecord;
 import dev.nightjar.consensus.log.SegmentedLog;
 import java.io.IOException;
@@ -38,6 +39,7 @@ final class LogStorageAdapter implements LogStorage {
     private final Consumer<Throwable> onFailure;
     private final MembersView members;
     private final Runnable onGrowth;
+    private final Activity writing = new Activity("log write");
 
     /** The last one appended: the engine asks for it again before it sends or takes the next. */
     private volatile @Nullable Newest newest;
@@ -161,7 +163,12 @@ final class LogStorageAdapter implements LogStorage {
         return succeeds(() -> log.reset(nextLogIndex));
     }
 
+    Activity activity() {
+        return writing;
+    }
+
     private boolean succeeds(Step step) {
+        writing.begin();
         try {
             step.run();
             return true;
@@ -169,6 +176,8 @@ final class LogStorageAdapter implements LogStorage {
             LOG.error("the consensus log failed", e);
             onFailure.accept(e);
             return false;
+        } finally {
+            writing.end();
         }
     }
 

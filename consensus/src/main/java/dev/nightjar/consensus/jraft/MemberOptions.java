@@ -5,9 +5,11 @@
 package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.option.NodeOptions;
+import com.google.protobuf.Message;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.Transport;
+import java.util.function.Predicate;
 
 /**
  * The engine's options with the member's transport in tow: the engine creates its client from a process-wide factory.
@@ -18,6 +20,7 @@ final class MemberOptions extends NodeOptions {
     private final CommitNews commitNews;
     private final Heartbeats heartbeats;
     private final LogObserver observer;
+    private Predicate<Message> sendFilter = _ -> true;
     private final SendWindow sendWindow;
 
     MemberOptions(ConsensusConfig config, Transport transport, CommitNews commitNews) {
@@ -27,6 +30,15 @@ final class MemberOptions extends NodeOptions {
         sendWindow = new SendWindow(getRaftOptions(), config.limits().backlogBytes());
         this.transport = transport;
         this.commitNews = commitNews;
+    }
+
+    /** Sets which requests may be sent; the others fail as if the peer were unreachable. */
+    void setSendFilter(Predicate<Message> filter) {
+        sendFilter = filter;
+    }
+
+    Predicate<Message> sendFilter() {
+        return sendFilter;
     }
 
     LogObserver observer() {

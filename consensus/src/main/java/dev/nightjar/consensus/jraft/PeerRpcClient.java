@@ -29,6 +29,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,6 +42,7 @@ final class PeerRpcClient implements RpcClient {
     private static final Logger LOG = LoggerFactory.getLogger(PeerRpcClient.class);
 
     private volatile Transport transport = Transport.none();
+    private volatile Predicate<Message> sendFilter = _ -> true;
     private volatile LogEnds logEnds = new LogEnds();
     private volatile CommitNews commitNews = new CommitNews((_, _) -> {}, () -> {});
     private volatile Heartbeats heartbeats = new Heartbeats(0, () -> 0, LogObserver.NONE);
@@ -54,6 +56,7 @@ final class PeerRpcClient implements RpcClient {
     public boolean init(RpcOptions options) {
         MemberOptions own = (MemberOptions) options;
         transport = own.transport();
+        sendFilter = own.sendFilter();
         logEnds = own.logEnds();
         commitNews = own.commitNews();
         heartbeats = own.heartbeats();
@@ -102,7 +105,9 @@ final class PeerRpcClient implements RpcClient {
             long timeoutMillis) {
         Message message = (Message) request;
         Call call = new Call(PeerIds.memberOf(endpoint), message, callback);
-        CompletableFuture<ByteBuffer> response = send(transport, call.target, message, timeoutMillis);
+        CompletableFuture<ByteBuffer> response = sendFilter.test(message)
+                ? send(transport, call.target, message, timeoutMillis)
+                : CompletableFuture.failedFuture(new RemotingException("this member must not lead"));
         if (message instanceof InstallSnapshotRequest) {
             SnapshotTransfers.watch(observer.snapshotTo(call.target), response);
         }

@@ -34,6 +34,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -70,6 +71,7 @@ final class RequestReceiver implements Transport.Receiver {
     private final AtomicLong nonsense = new AtomicLong();
     private final AtomicLong failures = new AtomicLong();
     private volatile @Nullable RaftServerService engine;
+    private volatile Predicate<Message> filter = _ -> true;
     private volatile Shortcut shortcut = (_, _) -> false;
     private volatile Consumer<MemberId> obituaries = _ -> {};
 
@@ -99,6 +101,11 @@ final class RequestReceiver implements Transport.Receiver {
         shortcut = newShortcut;
         obituaries = newObituaries;
         engine = newEngine;
+    }
+
+    /** Sets which requests reach JRaft; the others are rejected. */
+    void setFilter(Predicate<Message> newFilter) {
+        filter = newFilter;
     }
 
     /** Closes the door. */
@@ -173,6 +180,9 @@ final class RequestReceiver implements Transport.Receiver {
 
     /** Returns the response, or null if it comes through {@code answer} later. */
     private @Nullable Message dispatch(RaftServerService engine, MemberId from, Message message, Answer answer) {
+        if (!filter.test(message)) {
+            return refusal(RaftError.EBUSY, "this member must not lead");
+        }
         RpcRequestClosure done = new RpcRequestClosure(answer);
         return switch (message) {
             case AppendEntriesRequest request -> {

@@ -15,6 +15,7 @@ import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
+import dev.nightjar.consensus.Activity;
 import dev.nightjar.consensus.MemberId;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -35,6 +36,7 @@ final class StateMachineDriver implements StateMachine {
     private final dev.nightjar.consensus.StateMachine stateMachine;
     private final Snapshots snapshots;
     private final OwnLog ownLog;
+    private final Activity applying = new Activity("apply");
     private final MemberId self;
     private final Supplier<dev.nightjar.consensus.ConsensusStatus> status;
     private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
@@ -84,6 +86,10 @@ final class StateMachineDriver implements StateMachine {
         role = new Role(term, null, false);
     }
 
+    Activity activity() {
+        return applying;
+    }
+
     Role role() {
         return role;
     }
@@ -117,6 +123,7 @@ final class StateMachineDriver implements StateMachine {
     @Override
     public void onApply(Iterator iterator) {
         CommittedEntries entries = new CommittedEntries(iterator, this);
+        applying.begin();
         try {
             stateMachine.apply(entries);
             if (!entries.exhausted()) {
@@ -129,11 +136,14 @@ final class StateMachineDriver implements StateMachine {
             LOG.error("applying entry {} failed", iterator.getIndex(), e);
             failing(e);
             throw e;
+        } finally {
+            applying.end();
         }
     }
 
     /** The state machine is about to see an entry. */
     void handingOver(long index) {
+        applying.begin();
         ownLog.await(index, () -> failure.get() != null);
         committedIndex = index;
     }
@@ -146,12 +156,17 @@ final class StateMachineDriver implements StateMachine {
     @Override
     public void onSnapshotSave(SnapshotWriter writer, Closure done) {
         LogId last = lastOf(writer.getCurrentMeta());
-        snapshots.save(writer, status -> {
-            if (status.isOk()) {
-                snapshot = last;
-            }
-            done.run(status);
-        });
+        applying.begin();
+        try {
+            snapshots.save(writer, status -> {
+                if (status.isOk()) {
+                    snapshot = last;
+                }
+                done.run(status);
+            });
+        } finally {
+            applying.end();
+        }
     }
 
     private static LogId lastOf(SnapshotMeta meta) {

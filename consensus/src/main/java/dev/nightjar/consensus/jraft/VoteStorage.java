@@ -11,6 +11,7 @@ import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.option.RaftMetaStorageOptions;
 import com.alipay.sofa.jraft.storage.RaftMetaStorage;
+import dev.nightjar.consensus.Activity;
 import dev.nightjar.consensus.log.SegmentedLog;
 import dev.nightjar.consensus.log.StateFile;
 import java.io.IOException;
@@ -30,6 +31,7 @@ final class VoteStorage implements RaftMetaStorage {
 
     private final StateFile file;
     private final Consumer<Throwable> onFailure;
+    private final Activity writing = new Activity("vote write");
     private boolean found;
     private long term;
     private PeerId votedFor = PeerId.emptyPeer();
@@ -74,6 +76,10 @@ final class VoteStorage implements RaftMetaStorage {
         }
     }
 
+    Activity activity() {
+        return writing;
+    }
+
     @Override
     public boolean init(RaftMetaStorageOptions options) {
         node = options.getNode();
@@ -108,6 +114,7 @@ final class VoteStorage implements RaftMetaStorage {
     @Override
     public boolean setTermAndVotedFor(long newTerm, PeerId peer) {
         byte[] name = peer.toString().getBytes(StandardCharsets.UTF_8);
+        writing.begin();
         try {
             file.write(ByteBuffer.allocate(Long.BYTES + name.length)
                     .putLong(newTerm)
@@ -121,6 +128,8 @@ final class VoteStorage implements RaftMetaStorage {
                 running.onError(new RaftException(ErrorType.ERROR_TYPE_META, RaftError.EIO, "cannot write the vote"));
             }
             return false;
+        } finally {
+            writing.end();
         }
         term = newTerm;
         votedFor = peer.copy();

@@ -4,11 +4,13 @@
  */
 package dev.nightjar.server.http;
 
+import dev.nightjar.server.node.StorageFault;
 import dev.nightjar.server.observe.Metrics;
 import dev.nightjar.wire.HttpExchange;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,19 +25,39 @@ final class CheckPages {
     private static final Logger LOG = LoggerFactory.getLogger(CheckPages.class);
     private static final CompletableFuture<@Nullable String> PASSED = CompletableFuture.completedFuture(null);
 
+    private static final String LINEARIZABLE_READ = "linearizable_read";
+
+    /** etcd has no such check, so it is listed only if it fails. */
+    private static final String STORAGE = "storage";
+
+    private final HealthSource source;
     private final Metrics metrics;
     private final List<Page> pages;
 
     CheckPages(HealthSource source, Metrics metrics) {
         this.metrics = metrics;
-        Check corruption = new Check(
-                "data_corruption",
-                () -> source.alarms().contains("CORRUPT") ? failed("alarm activated: CORRUPT") : PASSED);
-        Check local = new Check("serializable_read", source::serializableRead);
-        Check quorum = new Check("linearizable_read", source::linearizableRead);
-        Check voter = new Check("non_learner", () -> source.learner() ? failed("not supported for learner") : PASSED);
+        this.source = source;
+        Check corruption = new Check("data_corruption", this::checkCorruption);
+        Check local = new Check("serializable_read", _ -> source.serializableRead());
+        Check quorum = new Check(LINEARIZABLE_READ, _ -> source.linearizableRead());
+        Check voter = new Check("non_learner", _ -> source.learner() ? failed("not supported for learner") : PASSED);
+        Check running = new Check(STORAGE, _ -> checkStorage(StorageFault::stalled));
+        Check writable = new Check(STORAGE, _ -> checkStorage(_ -> true));
         this.pages = List.of(
-                new Page("livez", List.of(local)), new Page("readyz", List.of(corruption, local, quorum, voter)));
+                new Page("livez", List.of(local, running)),
+                new Page("readyz", List.of(corruption, local, quorum, voter, writable)));
+    }
+
+    /** Waits for acknowledged changes of the alarms, unless the caller wants no dependency on a quorum. */
+    private CompletableFuture<@Nullable String> checkCorruption(List<String> excluded) {
+        boolean waits = source.leaderKnown() && !excluded.contains(LINEARIZABLE_READ);
+        return (waits ? source.linearizableRead() : PASSED)
+                .handle((_, _) -> source.alarms().contains("CORRUPT") ? "alarm activated: CORRUPT" : null);
+    }
+
+    private CompletableFuture<@Nullable String> checkStorage(Predicate<StorageFault> fails) {
+        StorageFault fault = source.storageFault();
+        return fault != null && fails.test(fault) ? failed(fault.reason()) : PASSED;
     }
 
     /** Whether {@code path} is one of ours. */
@@ -58,7 +80,7 @@ final class CheckPages {
         for (Check check : page.checks) {
             if (!excluded.contains(check.name)) {
                 results.add(check.run
-                        .start()
+                        .start(excluded)
                         .handle((error, failure) ->
                                 new Result(check.name, failure == null ? error : failure.toString())));
             }
@@ -77,6 +99,9 @@ final class CheckPages {
         for (Result result : results) {
             metrics.healthCheck(page.name, result.check, result.error == null);
             healthy &= result.error == null;
+            if (result.error == null && result.check.equals(STORAGE)) {
+                continue;
+            }
             lines.append(
                     result.error == null
                             ? "[+]" + result.check + " ok\n"
@@ -125,6 +150,6 @@ final class CheckPages {
     /** Begins a check; completes with null or the error's text. */
     @FunctionalInterface
     private interface Run {
-        CompletableFuture<@Nullable String> start();
+        CompletableFuture<@Nullable String> start(List<String> excluded);
     }
 }

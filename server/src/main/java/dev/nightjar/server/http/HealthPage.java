@@ -4,9 +4,11 @@
  */
 package dev.nightjar.server.http;
 
+import dev.nightjar.server.node.StorageFault;
 import dev.nightjar.server.observe.Metrics;
 import dev.nightjar.wire.HttpExchange;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -16,7 +18,7 @@ import org.slf4j.LoggerFactory;
 /**
  * {@code /health}: one word on whether clients are served. Runs on event loops, answers on whichever thread knows.
  *
- * <p>Alarms are looked at first, then whether there is a leader, then one read is made. {@code exclude=NOSPACE}
+ * <p>The reason is the first of: an alarm, a storage fault, no leader, a failed read. {@code exclude=NOSPACE}
  * overlooks an alarm; {@code serializable=true} overlooks a missing leader and reads locally.
  */
 final class HealthPage {
@@ -36,17 +38,19 @@ final class HealthPage {
                 .getOrDefault("serializable", List.of(""))
                 .getFirst()
                 .equals("true");
-        String reason = alarm(exchange.query().getOrDefault("exclude", List.of()));
-        if (reason == null && !serializable && !source.leaderKnown()) {
-            reason = "RAFT NO LEADER";
-        }
-        if (reason != null) {
-            unhealthy(exchange, reason);
+        List<String> excluded = exchange.query().getOrDefault("exclude", List.of());
+        StorageFault fault = source.storageFault();
+        if (fault != null || (!serializable && !source.leaderKnown())) {
+            String reason = fault == null ? "RAFT NO LEADER" : "STORAGE ERROR:" + fault.reason();
+            unhealthy(exchange, Objects.requireNonNullElse(alarm(excluded), reason));
             return;
         }
         CompletableFuture<@Nullable String> read = serializable ? source.serializableRead() : source.linearizableRead();
         var _ = read.whenComplete((error, failure) -> {
-            if (failure != null) {
+            String alarm = alarm(excluded); // after the read, which waits for acknowledged changes of the alarms
+            if (alarm != null) {
+                unhealthy(exchange, alarm);
+            } else if (failure != null) {
                 unhealthy(exchange, "RANGE ERROR:" + failure);
             } else if (error != null) {
                 unhealthy(exchange, "RANGE ERROR:" + error);

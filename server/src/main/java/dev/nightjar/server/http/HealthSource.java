@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.http;
 
+import dev.nightjar.server.node.StorageFault;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -13,6 +14,10 @@ public interface HealthSource {
 
     /** The kinds of alarm that are raised, as the API spells them: {@code NOSPACE}, {@code CORRUPT}. */
     Set<String> alarms();
+
+    /** Why this member cannot write, or null if it can. */
+    @Nullable
+    StorageFault storageFault();
 
     /** Whether a leader is known. */
     boolean leaderKnown();

@@ -60,6 +60,7 @@ final class Housekeeping {
             new RoomOfRemovedFiles(store::removedBytes, Collector::collect).start(parts.threads.maintenance());
             new SpareHeap(SpareHeap.Heap.ofThisProcess(), Collector::collect).start(parts.threads.maintenance());
         }
+        watchDisk();
         long timeoutNanos = parts.settings.requestTimeout().toNanos();
         parts.threads.every(EXPIRY_CHECK_MILLIS, () -> {
             parts.router.expire();
@@ -92,6 +93,16 @@ final class Housekeeping {
         if (automatic != null) {
             automatic.start();
         }
+    }
+
+    private void watchDisk() {
+        long millis = parts.watchdog.interval().toMillis();
+        parts.threads.watchEvery(millis, parts.watchdog::tick);
+        parts.threads.every(millis, () -> {
+            if (parts.registries.members().all().size() > 1) {
+                parts.quota.checkAdditions(parts.counts.puts() + parts.counts.leasesGranted(), parts.threads.ticker());
+            }
+        });
     }
 
     /** A member that cannot go on takes no more writes, also while nobody has closed it yet. */

@@ -141,6 +141,7 @@ public final class Node implements AutoCloseable {
 
     /** Hands a write to the log; on the write's loop. */
     public void submit(PendingWrite write) {
+        write.subjectTo(parts.quota);
         parts.batcher.submit(write);
     }
 
@@ -163,11 +164,21 @@ public final class Node implements AutoCloseable {
     }
 
     /**
-     * Whether a write of this cost has to be refused because the store or its disk is full; the first refusal raises
-     * the alarm for all members.
+     * Whether a write of this cost is rejected because the store or the disks are full. If so, {@code rejected} gets the
+     * error, which is {@link ApiError#NO_SPACE} only once the alarm is committed. Both happen on the loop.
      */
-    public boolean refusesForSpace(long costBytes) {
-        return parts.quota.refuses(costBytes);
+    public boolean rejectsForSpace(long costBytes, Executor loop, Consumer<ApiError> rejected) {
+        return parts.quota.rejects(costBytes, loop, rejected);
+    }
+
+    /** Whether the disk is full, so that the reserve is in use. */
+    public boolean isDiskFull() {
+        return parts.files.reserve().isTouched();
+    }
+
+    /** Why this member cannot write, or null if it can. */
+    public @Nullable StorageFault storageFault() {
+        return parts.watchdog.fault();
     }
 
     /**
@@ -337,7 +348,7 @@ public final class Node implements AutoCloseable {
 
     /** Whether a leader is known; cheap. */
     public boolean leaderKnown() {
-        return parts.events.leadership().leader() != null;
+        return parts.events.leadership().leader() != null && !parts.watchdog.isLeftBehind();
     }
 
     /** How often a leader has appeared, the first one included. */

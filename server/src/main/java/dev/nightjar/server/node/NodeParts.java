@@ -5,6 +5,7 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.consensus.Consensus;
+import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.apply.AnswerBudget;
 import dev.nightjar.core.apply.Applier;
 import dev.nightjar.core.apply.OperationCounts;
@@ -42,6 +43,7 @@ final class NodeParts {
     final OperationCounts counts;
     final AnswerBudget answers;
     final StoreQuota quota;
+    final Watchdog watchdog;
     final WatchLoops watchLoops;
 
     NodeParts(NodeSettings settings, NodeFiles files, NodeThreads threads, PeerNetwork network, NodeObservers observers)
@@ -78,20 +80,26 @@ final class NodeParts {
         this.router = new ProposalRouter(own, consensus, network, System::nanoTime, settings.requestTimeout());
         network.serve(PeerLane.WRITES, router::forwarded);
         this.batcher = new ProposalBatcher(
-                own, router::propose, System::nanoTime, files.reserve()::refuses, ProposalBatcher.bytesFor(heapBytes));
+                own, router::propose, System::nanoTime, this::rejectsQueued, ProposalBatcher.bytesFor(heapBytes));
         this.leaseKeeper = new LeaseKeeper(registries.lessor(), System::nanoTime, batcher::submit, threads.ticker());
         this.readBarrier = new ReadBarrier(consensus, settings.requestTimeout());
         this.queries = new PeerQueries(network);
         this.readiness = new LearnerReadiness(consensus, queries, settings.requestTimeout());
         queries.serve(PeerQueries.Topic.LEARNER, readiness::answer);
+        MemberId self = files.identity().memberId();
+        this.watchdog = new Watchdog(
+                self, consensus, queries, files.reserve()::isTouched, settings.timing().election());
+        queries.serve(
+                PeerQueries.Topic.HEALTH,
+                (_, _) -> CompletableFuture.completedFuture(watchdog.state().encode()));
+        SpaceAlarm alarm = new SpaceAlarm(
+                self, registries.alarms(), readBarrier, batcher::submit, store::sizeBytes, settings.quotaBytes());
         this.quota = new StoreQuota(
-                settings.quotaBytes(),
-                files.reserve()::isTouched,
-                store::sizeBytes,
-                registries.alarms(),
-                files.identity().memberId(),
-                batcher::submit,
-                threads.ticker());
+                settings.quotaBytes(), store::sizeBytes, files.reserve(), watchdog::isClusterOutOfSpace, alarm);
+    }
+
+    private boolean rejectsQueued(PendingWrite write) {
+        return quota.rejectsQueued(write);
     }
 
     FreshSnapshot freshSnapshot() {

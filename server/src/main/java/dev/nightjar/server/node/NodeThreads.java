@@ -52,6 +52,7 @@ final class NodeThreads implements AutoCloseable {
     private final ExecutorService conversions;
     private final ScheduledExecutorService maintenance;
     private final ScheduledExecutorService ticker;
+    private final ScheduledExecutorService watchdog;
 
     NodeThreads() {
         this.readers = bounded(READERS, QUEUED_READS, "nightjar-reader");
@@ -62,6 +63,7 @@ final class NodeThreads implements AutoCloseable {
         this.conversions = Executors.newFixedThreadPool(COMPUTING, named("nightjar-json"));
         this.maintenance = timed("nightjar-maintenance");
         this.ticker = timed("nightjar-ticker");
+        this.watchdog = timed("nightjar-watchdog");
     }
 
     /** Long reads of clients; refuses when too many wait. */
@@ -107,6 +109,11 @@ final class NodeThreads implements AutoCloseable {
     /** Runs a short task again and again on the ticker, also if it fails: else leases, say, would never end again. */
     void every(long millis, Runnable task) {
         every(ticker, millis, task);
+    }
+
+    /** The same on a thread that runs nothing else, because a hung disk can block the ticker on one of JRaft's locks. */
+    void watchEvery(long millis, Runnable task) {
+        every(watchdog, millis, task);
     }
 
     /** The same for a task that reads files, which may take long: beside the ticker. */
@@ -157,7 +164,7 @@ final class NodeThreads implements AutoCloseable {
     @Override
     public void close() {
         List<ExecutorService> all =
-                List.of(ticker, maintenance, readers, history, scrapes, hashes, passwords, conversions);
+                List.of(watchdog, ticker, maintenance, readers, history, scrapes, hashes, passwords, conversions);
         for (ExecutorService executor : all) {
             executor.shutdown();
         }

@@ -33,6 +33,7 @@ public abstract class PendingWrite {
     private long turnNanos;
     private long appliedNanos;
     private boolean finished;
+    private @Nullable StoreQuota quota;
 
     /**
      * @param body the request's bytes
@@ -148,8 +149,18 @@ public abstract class PendingWrite {
         }
     }
 
+    /** Sets, before it is submitted, what raises the alarm if the write is rejected for a full disk. */
+    final void subjectTo(StoreQuota storeQuota) {
+        quota = storeQuota;
+    }
+
+    /** Finishes a write that was not applied. */
     final void fail(ApiError error) {
-        finish(new Result.Failed(error));
+        if (error == ApiError.NO_SPACE && quota != null) {
+            quota.rejectForFullDisk(loop, reported -> finish(new Result.Failed(reported)));
+        } else {
+            finish(new Result.Failed(error));
+        }
     }
 
     /** The write's outcome, once, on the loop. */

@@ -4,74 +4,91 @@
  */
 package dev.nightjar.server.node;
 
-import dev.nightjar.api.etcdserverpb.AlarmRequest;
-import dev.nightjar.api.etcdserverpb.AlarmType;
-import dev.nightjar.consensus.MemberId;
-import dev.nightjar.core.apply.CommandType;
-import dev.nightjar.core.cluster.AlarmRegistry;
+import dev.nightjar.core.ApiError;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import java.util.function.Supplier;
 
-/** Refuses writes for which the store or its disk has no room, and tells all members so by an alarm. Any thread. */
+/**
+ * Rejects writes for which the store or the cluster's disks have no capacity. A full disk rejects nothing while a
+ * majority of the voters has free space: this member then falls behind and the others go on. Thread-safe.
+ */
 final class StoreQuota {
-    private static final Logger LOG = LoggerFactory.getLogger(StoreQuota.class);
-
     private final long quotaBytes;
-    private final BooleanSupplier diskIsFull;
     private final LongSupplier sizeBytes;
-    private final AlarmRegistry alarms;
-    private final MemberId id;
-    private final Consumer<PendingWrite> log;
-    private final Executor ticker;
-    private final AtomicBoolean raising = new AtomicBoolean();
+    private final DiskReserve reserve;
+    private final Supplier<CompletableFuture<Boolean>> outOfSpace;
+    private final SpaceAlarm alarm;
 
+    /** Ticker only. */
+    private long lastAdditions;
+
+    /** @param outOfSpace see {@link Watchdog#isClusterOutOfSpace} */
     StoreQuota(
             long quotaBytes,
-            BooleanSupplier diskIsFull,
             LongSupplier sizeBytes,
-            AlarmRegistry alarms,
-            MemberId id,
-            Consumer<PendingWrite> log,
-            Executor ticker) {
+            DiskReserve reserve,
+            Supplier<CompletableFuture<Boolean>> outOfSpace,
+            SpaceAlarm alarm) {
         this.quotaBytes = quotaBytes;
-        this.diskIsFull = diskIsFull;
         this.sizeBytes = sizeBytes;
-        this.alarms = alarms;
-        this.id = id;
-        this.log = log;
-        this.ticker = ticker;
+        this.reserve = reserve;
+        this.outOfSpace = outOfSpace;
+        this.alarm = alarm;
     }
 
-    /** Whether a write of this cost has to be refused; the first refusal raises the alarm. */
-    boolean refuses(long costBytes) {
-        boolean hasRoom = !diskIsFull.getAsBoolean() && sizeBytes.getAsLong() + costBytes < quotaBytes;
-        if (costBytes == 0 || hasRoom) {
+    /** See {@link Node#rejectsForSpace}. */
+    boolean rejects(long costBytes, Executor loop, Consumer<ApiError> rejected) {
+        if (costBytes == 0) {
             return false;
         }
-        if (!alarms.isRaised(AlarmType.NOSPACE) && raising.compareAndSet(false, true)) {
-            ticker.execute(this::raiseAlarm);
+        if (sizeBytes.getAsLong() + costBytes >= quotaBytes) {
+            alarm.ensureRaised("exceeded backend quota", loop, rejected);
+            return true;
         }
-        return true;
+        if (reserve.isTouched() && mayBeOutOfSpace()) {
+            rejectForFullDisk(loop, rejected);
+            return true;
+        }
+        return false;
     }
 
-    private void raiseAlarm() {
-        LOG.atWarn()
-                .addKeyValue("current-db-size-bytes", sizeBytes.getAsLong())
-                .addKeyValue("quota-size-bytes", quotaBytes)
-                .log(
-                        diskIsFull.getAsBoolean()
-                                ? "the disk is full; raising alarm"
-                                : "exceeded backend quota; raising alarm");
-        AlarmRequest request = AlarmRequest.newBuilder()
-                .setAction(AlarmRequest.AlarmAction.ACTIVATE)
-                .setMemberID(id.value())
-                .setAlarm(AlarmType.NOSPACE)
-                .build();
-        log.accept(PendingWrite.of(CommandType.ALARM, request.toByteArray(), ticker, result -> raising.set(false)));
+    private boolean mayBeOutOfSpace() {
+        return outOfSpace.get().getNow(true);
+    }
+
+    /** Whether a write that is already queued must be rejected, with {@link #rejectForFullDisk}. */
+    boolean rejectsQueued(PendingWrite write) {
+        return reserve.refuses(write) && mayBeOutOfSpace();
+    }
+
+    /** Calls back on the loop with the error for a write that the full disk has kept out of the log. */
+    void rejectForFullDisk(Executor loop, Consumer<ApiError> rejected) {
+        var _ = outOfSpace
+                .get()
+                .thenAcceptAsync(
+                        out -> {
+                            if (out) {
+                                alarm.ensureRaised("the disk is full", loop, rejected);
+                            } else {
+                                rejected.accept(ApiError.TOO_MANY_REQUESTS); // a retry is accepted
+                            }
+                        },
+                        loop);
+    }
+
+    /**
+     * Raises the alarm if other members keep adding data although the cluster is out of space; their writes would use up
+     * this member's reserve. On the ticker.
+     *
+     * @param additions a count of the applied commands that added data
+     */
+    void checkAdditions(long additions, Executor ticker) {
+        if (additions != lastAdditions && outOfSpace.get().getNow(false)) {
+            alarm.ensureRaised("the disk is full", ticker, _ -> {}); // after a failure the next addition tries again
+        }
+        lastAdditions = additions;
     }
 }

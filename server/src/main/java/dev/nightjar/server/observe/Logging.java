@@ -14,6 +14,7 @@ import dev.nightjar.server.config.ServerConfig;
 import java.io.FileDescriptor;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.TimeZone;
@@ -39,6 +40,9 @@ public final class Logging {
         thread.setDaemon(true);
         thread.start();
     };
+
+    /** How long a thread waits for its line to be written; well below the default election timeout. */
+    private static final Duration WRITE_TIMEOUT = Duration.ofMillis(400);
 
     private static volatile boolean started;
 
@@ -109,7 +113,7 @@ public final class Logging {
         appender.setName("log");
         appender.setEncoder(encoder);
         appender.addFilter(sampler);
-        appender.setOutputStream(stream);
+        appender.setOutputStream(new DetachedOutput(stream, WRITE_TIMEOUT));
         appender.start();
         return appender;
     }

@@ -42,6 +42,10 @@ public final class Metrics extends MetricFamilies {
     public final LiveGauge hasLeader = live("etcd_server_has_leader", "1 if this member knows a leader, else 0.");
     public final LiveGauge isLeader = live("etcd_server_is_leader", "1 while this member leads, else 0.");
     public final LiveGauge isLearner = live("etcd_server_is_learner", "1 while this member is a learner, else 0.");
+    public final LiveGauge stalled = live(
+            "nightjar_server_stalled", "1 while this member is blocked writing its log or vote, or applying, else 0.");
+    public final LiveGauge diskFull =
+            live("nightjar_server_disk_full", "1 while this member's disk is full and its reserve in use, else 0.");
     public final LiveCounter leaderChangesSeen = read(
             "etcd_server_leader_changes_seen_total", "Times that a leader appeared, the first one of a run included.");
     public final LiveGauge proposalsCommitted =

@@ -196,11 +196,7 @@ final class Contest {
                 || !call.admitWrite(may -> may.check(request))) {
             return false;
         }
-        if (node.refusesForSpace(RequestChecks.cost(request))) {
-            fail(call, ApiError.NO_SPACE);
-            return false;
-        }
-        return true;
+        return !node.rejectsForSpace(RequestChecks.cost(request), call.raw().loop(), error -> fail(call, error));
     }
 
     /** Does something to a key if it is still the one that was made at that revision; 0 stands for none. */

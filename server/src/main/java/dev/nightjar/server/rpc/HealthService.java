@@ -10,26 +10,51 @@ import dev.nightjar.api.health.HealthGrpc;
 import dev.nightjar.core.ApiError;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.Status;
+import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 
 /**
- * The standard health service: serving, for as long as the port is open. Knows the server as a whole (the empty name);
- * whether this member can reach a quorum is told by {@code /health} and {@code /readyz}.
+ * The standard health service: serving unless this member cannot write. Knows the server as a whole (the empty name);
+ * {@code /health} and {@code /readyz} report whether this member can reach a quorum. Thread-safe.
  */
 public final class HealthService extends HealthGrpc.HealthImplBase {
     private static final HealthCheckResponse SERVING = HealthCheckResponse.newBuilder()
             .setStatus(HealthCheckResponse.ServingStatus.SERVING)
+            .build();
+    private static final HealthCheckResponse NOT_SERVING = HealthCheckResponse.newBuilder()
+            .setStatus(HealthCheckResponse.ServingStatus.NOT_SERVING)
             .build();
     private static final HealthCheckResponse UNKNOWN = HealthCheckResponse.newBuilder()
             .setStatus(HealthCheckResponse.ServingStatus.SERVICE_UNKNOWN)
             .build();
 
     private final BooleanSupplier learner;
+    private final BooleanSupplier writable;
+
+    /** Open watches and the last response of each. */
+    private final Map<StreamObserver<HealthCheckResponse>, HealthCheckResponse> watches = new ConcurrentHashMap<>();
 
     /** @param learner whether this member has no vote yet: it is not healthy enough for clients */
-    public HealthService(BooleanSupplier learner) {
+    public HealthService(BooleanSupplier learner, BooleanSupplier writable) {
         this.learner = learner;
+        this.writable = writable;
+    }
+
+    private HealthCheckResponse status() {
+        return writable.getAsBoolean() ? SERVING : NOT_SERVING;
+    }
+
+    /** Sends a changed status to the open watches. To be called periodically, by one thread at a time. */
+    public void refresh() {
+        HealthCheckResponse current = status();
+        watches.forEach((observer, last) -> {
+            if (!last.equals(current) && watches.replace(observer, last, current)) {
+                observer.onNext(current);
+            }
+        });
     }
 
     /** The service as it is to be registered. */
@@ -54,15 +79,22 @@ public final class HealthService extends HealthGrpc.HealthImplBase {
             observer.onError(Status.NOT_FOUND.withDescription("unknown service").asRuntimeException());
             return;
         }
-        observer.onNext(SERVING);
+        observer.onNext(status());
         observer.onCompleted();
     }
 
-    /** Tells the state once; it does not change while the port is open, so the stream stays quiet after that. */
     @Override
     public void watch(HealthCheckRequest request, StreamObserver<HealthCheckResponse> observer) {
-        if (!refuses(observer)) {
-            observer.onNext(request.getService().isEmpty() ? SERVING : UNKNOWN);
+        if (refuses(observer)) {
+            return;
         }
+        if (!request.getService().isEmpty()) {
+            observer.onNext(UNKNOWN);
+            return;
+        }
+        ((ServerCallStreamObserver<HealthCheckResponse>) observer).setOnCancelHandler(() -> watches.remove(observer));
+        HealthCheckResponse current = status();
+        observer.onNext(current);
+        watches.put(observer, current);
     }
 }

@@ -94,7 +94,10 @@ public final class KvService {
             return;
         }
         long cost = RequestChecks.putCost(put.key().length, put.value().remaining());
-        ApiError error = node.refusesForSpace(cost) ? ApiError.NO_SPACE : orTooLarge(put.check(), message);
+        if (node.rejectsForSpace(cost, call.raw().loop(), call::fail)) {
+            return;
+        }
+        ApiError error = orTooLarge(put.check(), message);
         Expected expected = error == null && put.previous() ? sizes().expected(put.key()) : Expected.LITTLE;
         write(call, CommandType.PUT, body, error, expected);
     }
@@ -188,9 +191,10 @@ public final class KvService {
                         may -> may.check(request))) {
             return;
         }
-        ApiError error = node.refusesForSpace(RequestChecks.cost(request))
-                ? ApiError.NO_SPACE
-                : RequestChecks.check(request, txnLimits.maxOps());
+        if (node.rejectsForSpace(RequestChecks.cost(request), call.raw().loop(), call::fail)) {
+            return;
+        }
+        ApiError error = RequestChecks.check(request, txnLimits.maxOps());
         if (error != null || !RequestChecks.isReadOnly(request)) {
             writeTxn(call, request, body, orTooLarge(error, message));
         } else if (!call.raw().tryRetain(body.length + TxnLimits.parsedBytes(request))) {

@@ -82,9 +82,10 @@ public final class LeaseService {
         if (request == null) {
             return;
         }
-        if (node.refusesForSpace(COST_BYTES)) {
-            call.fail(ApiError.NO_SPACE);
-        } else if (request.getTTL() > MOST_TTL_SECONDS) {
+        if (node.rejectsForSpace(COST_BYTES, call.raw().loop(), call::fail)) {
+            return;
+        }
+        if (request.getTTL() > MOST_TTL_SECONDS) {
             call.fail(ApiError.LEASE_TTL_TOO_LARGE);
         } else {
             grant(call, request.getID(), request.getTTL(), call::fail, (id, ttl, revision) -> {

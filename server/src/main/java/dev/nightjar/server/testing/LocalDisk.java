@@ -36,6 +36,7 @@ public final class LocalDisk {
     private long syncNanos;
     private boolean failsNextSync;
     private boolean frozen;
+    private boolean storeFrozen;
     private boolean powerless;
 
     /** @param lasting whether syncs go through to the machine's disk */
@@ -59,6 +60,11 @@ public final class LocalDisk {
         frozen = true;
     }
 
+    /** Blocks only writes to the store until {@link #repair}, as when the log is on another disk. */
+    public synchronized void freezeStore() {
+        storeFrozen = true;
+    }
+
     /** The next sync fails, after which the member goes down: nobody can tell what such a disk holds. */
     public synchronized void failNextSync() {
         failsNextSync = true;
@@ -70,6 +76,7 @@ public final class LocalDisk {
         syncNanos = 0;
         failsNextSync = false;
         frozen = false;
+        storeFrozen = false;
         notifyAll();
     }
 
@@ -149,7 +156,7 @@ public final class LocalDisk {
 
     /** Has to be asked before every change, with the bytes by which a file grows. */
     synchronized void change(long growthBytes) throws IOException {
-        awaitThaw();
+        awaitThaw(false);
         if (powerless) {
             throw new IOException("the power is gone");
         }
@@ -158,9 +165,10 @@ public final class LocalDisk {
         }
     }
 
-    private synchronized void awaitThaw() throws IOException {
+    /** Blocks while the disk, or the part of it that is written, is frozen. */
+    synchronized void awaitThaw(boolean store) throws IOException {
         try {
-            while (frozen) {
+            while (frozen || (store && storeFrozen)) {
                 wait();
             }
         } catch (InterruptedException e) {

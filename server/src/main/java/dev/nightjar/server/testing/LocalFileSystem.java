@@ -103,6 +103,7 @@ final class LocalFileSystem implements FileSystem {
 
         @Override
         public int write(ByteBuffer source, long position) throws IOException {
+            disk.awaitThaw(true);
             long size = file.size();
             disk.change(position + source.remaining() - size);
             changes.begin(size, position, source.remaining(), file::read);

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.http;
 
+import dev.nightjar.server.node.StorageFault;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -41,6 +42,11 @@ final class FakeHealth implements HealthSource {
     @Override
     public Set<String> alarms() {
         return alarms;
+    }
+
+    @Override
+    public @Nullable StorageFault storageFault() {
+        return null;
     }
 
     @Override

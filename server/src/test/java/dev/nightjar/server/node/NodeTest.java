@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -233,11 +234,10 @@ final class NodeTest {
     @Test
     void a_full_store_refuses_and_raises_the_alarm() throws Exception {
         try (Node node = start(1)) {
-            assertThat(node.refusesForSpace(0)).isFalse();
-            assertThat(node.refusesForSpace(1)).isTrue();
-            while (node.alarms().all().isEmpty()) {
-                Thread.onSpinWait();
-            }
+            CompletableFuture<ApiError> error = new CompletableFuture<>();
+            assertThat(node.rejectsForSpace(0, Runnable::run, error::complete)).isFalse();
+            assertThat(node.rejectsForSpace(1, Runnable::run, error::complete)).isTrue();
+            assertThat(error.get()).isEqualTo(ApiError.NO_SPACE);
             assertThat(node.alarms().all().iterator().next().getMemberID()).isEqualTo(SELF.value());
         }
     }
