@@ -15,6 +15,7 @@ import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.Iterator;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,7 +28,28 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 public final class LeaseTable implements RowTable {
+    /** A lease, its boxed id and its map entry. */
+    private static final int LEASE_BYTES = 120;
+
+    /** The array header and the skip list nodes of an attached key. */
+    private static final int KEY_OVERHEAD_BYTES = 56;
+
     private final ConcurrentHashMap<Long, Lease> leases = new ConcurrentHashMap<>();
+    private final AtomicLong attachedBytes = new AtomicLong();
+
+    void attach(Lease lease, byte[] key) {
+        lease.attach(key);
+        attachedBytes.addAndGet(KEY_OVERHEAD_BYTES + (long) key.length);
+    }
+
+    void detach(Lease lease, byte[] key) {
+        lease.detach(key);
+        attachedBytes.addAndGet(-KEY_OVERHEAD_BYTES - (long) key.length);
+    }
+
+    long heapBytes() {
+        return leases.mappingCount() * LEASE_BYTES + attachedBytes.get();
+    }
 
     @Override
     public int type() {

@@ -96,7 +96,7 @@ public final class Lessor {
             store.showLeased((key, id) -> {
                 Lease lease = table.find(id);
                 if (lease != null) {
-                    lease.attach(key);
+                    table.attach(lease, key);
                 }
             });
         }
@@ -111,6 +111,11 @@ public final class Lessor {
     /** The lease of an id, null if there is none. */
     public @Nullable Lease find(long id) {
         return leases.find(id);
+    }
+
+    /** Estimates the heap that the leases and their keys take. */
+    public long heapBytes() {
+        return leases.heapBytes();
     }
 
     /** All leases, in no order; a view. */
@@ -263,11 +268,11 @@ public final class Lessor {
         }
         Lease old = before == 0 ? null : leases.find(before);
         if (old != null) {
-            old.detach(key);
+            leases.detach(old, key);
         }
         Lease now = after == 0 ? null : leases.find(after);
         if (now != null) {
-            now.attach(key);
+            leases.attach(now, key);
         }
     }
 

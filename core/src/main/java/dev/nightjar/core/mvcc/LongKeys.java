@@ -6,6 +6,7 @@ package dev.nightjar.core.mvcc;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** Keys that are too long for an index page, by number. Guarded by the index's lock. */
 final class LongKeys {
@@ -15,7 +16,15 @@ final class LongKeys {
     private final List<byte[]> keys = new ArrayList<>();
     private final List<Integer> free = new ArrayList<>();
 
+    /** Any thread may read it. */
+    private final AtomicLong bytes = new AtomicLong();
+
+    long bytes() {
+        return bytes.get();
+    }
+
     int add(byte[] key) {
+        bytes.addAndGet(key.length);
         if (free.isEmpty()) {
             keys.add(key);
             return keys.size() - 1;
@@ -30,7 +39,7 @@ final class LongKeys {
     }
 
     void remove(int number) {
-        keys.set(number, NONE);
+        bytes.addAndGet(-keys.set(number, NONE).length);
         free.add(number);
     }
 

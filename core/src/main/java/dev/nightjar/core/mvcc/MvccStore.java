@@ -98,6 +98,11 @@ public final class MvccStore implements AutoCloseable {
         return state.keyCount();
     }
 
+    /** Bytes of the keys that are too long for the off-heap index and are kept on the heap. */
+    public long heapBytes() {
+        return state.index().pages().longKeys().bytes();
+    }
+
     /** Bytes of all records on disk. */
     public long sizeBytes() {
         return state.records().sizeBytes();

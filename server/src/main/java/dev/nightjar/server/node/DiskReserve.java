@@ -62,6 +62,8 @@ final class DiskReserve implements AutoCloseable {
     private volatile long held;
     private volatile boolean touched;
     private volatile long touchedNanos;
+    private volatile Disk logDisk = () -> Long.MAX_VALUE;
+    private volatile boolean exhausted;
     /** When it was last said that writes wait. Guarded by this. */
     private long toldNanos;
 
@@ -97,6 +99,21 @@ final class DiskReserve implements AutoCloseable {
     /** Whether what adds data is to be refused. */
     boolean isTouched() {
         return touched;
+    }
+
+    /** Sets the disk of the log, if that is not in the data directory. It has no reserve. */
+    void setLogDisk(Disk newLogDisk) {
+        logDisk = newLogDisk;
+    }
+
+    /** Whether a write has failed for lack of space, or will as soon as the preallocated files are used up. */
+    boolean isFull() {
+        return touched || exhausted;
+    }
+
+    /** Measures the free space for {@link #isFull}; on the maintenance thread, periodically. */
+    void measure() {
+        exhausted = Math.min(disk.usableBytes(), logDisk.usableBytes()) < (exhausted ? LOW_BYTES : STEP_BYTES);
     }
 
     /** Whether a write that waits is to be refused although it was taken: it would use up what is left. */

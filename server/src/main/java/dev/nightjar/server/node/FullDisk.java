@@ -65,6 +65,7 @@ final class FullDisk implements Runnable {
 
     @Override
     public void run() {
+        reserve.measure();
         if (!packing.getAsBoolean()) {
             reserve.refill(Math.min(SegmentLog.SEGMENT_BYTES, storeBytes.getAsLong() / 2));
         }

@@ -29,6 +29,9 @@ final class Housekeeping {
     /** Few members come and go, and whoever starts one waits for longer. */
     private static final long MEMBERS_CHECK_MILLIS = 100;
 
+    /** Short, because writes go on until the alarm is applied. */
+    private static final long HEAP_CHECK_MILLIS = 100;
+
     private final NodeParts parts;
 
     Housekeeping(NodeParts parts) {
@@ -61,6 +64,7 @@ final class Housekeeping {
             new SpareHeap(SpareHeap.Heap.ofThisProcess(), Collector::collect).start(parts.threads.maintenance());
         }
         watchDisk();
+        watchHeap();
         long timeoutNanos = parts.settings.requestTimeout().toNanos();
         parts.threads.every(EXPIRY_CHECK_MILLIS, () -> {
             parts.router.expire();
@@ -103,6 +107,16 @@ final class Housekeeping {
                 parts.quota.checkAdditions(parts.counts.puts() + parts.counts.leasesGranted(), parts.threads.ticker());
             }
         });
+    }
+
+    private void watchHeap() {
+        HeapQuota quota = new HeapQuota(
+                () -> parts.files.store().heapBytes() + parts.registries.lessor().heapBytes(),
+                Runtime.getRuntime().maxMemory(),
+                // After a failure the next growth tries again.
+                () -> parts.spaceAlarm.ensureRaised(
+                        "leases and long keys take half of the heap", parts.threads.ticker(), _ -> {}));
+        parts.threads.every(HEAP_CHECK_MILLIS, quota);
     }
 
     /** A member that cannot go on takes no more writes, also while nobody has closed it yet. */

@@ -171,9 +171,9 @@ public final class Node implements AutoCloseable {
         return parts.quota.rejects(costBytes, loop, rejected);
     }
 
-    /** Whether the disk is full, so that the reserve is in use. */
+    /** Whether the disk of the store or of the log is full. */
     public boolean isDiskFull() {
-        return parts.files.reserve().isTouched();
+        return parts.files.reserve().isFull();
     }
 
     /** Why this member cannot write, or null if it can. */

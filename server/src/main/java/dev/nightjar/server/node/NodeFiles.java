@@ -79,6 +79,9 @@ final class NodeFiles implements AutoCloseable {
                 LogLink.ensure(directory.wal(), elsewhere);
             }
             DiskReserve reserve = DiskReserve.of(directory.reserve(), () -> disk.usableBytes(settings.dataDirectory()));
+            if (settings.logDirectory() instanceof Path logDirectory) {
+                reserve.setLogDisk(() -> disk.usableBytes(logDirectory));
+            }
             log = logReader.begin(directory, reserve);
             LeaseTable leases = new LeaseTable();
             files = new NodeFiles(

@@ -43,6 +43,7 @@ final class NodeParts {
     final OperationCounts counts;
     final AnswerBudget answers;
     final StoreQuota quota;
+    final SpaceAlarm spaceAlarm;
     final Watchdog watchdog;
     final WatchLoops watchLoops;
 
@@ -88,14 +89,14 @@ final class NodeParts {
         queries.serve(PeerQueries.Topic.LEARNER, readiness::answer);
         MemberId self = files.identity().memberId();
         this.watchdog = new Watchdog(
-                self, consensus, queries, files.reserve()::isTouched, settings.timing().election());
+                self, consensus, queries, files.reserve()::isFull, settings.timing().election());
         queries.serve(
                 PeerQueries.Topic.HEALTH,
                 (_, _) -> CompletableFuture.completedFuture(watchdog.state().encode()));
-        SpaceAlarm alarm = new SpaceAlarm(
+        this.spaceAlarm = new SpaceAlarm(
                 self, registries.alarms(), readBarrier, batcher::submit, store::sizeBytes, settings.quotaBytes());
         this.quota = new StoreQuota(
-                settings.quotaBytes(), store::sizeBytes, files.reserve(), watchdog::isClusterOutOfSpace, alarm);
+                settings.quotaBytes(), store::sizeBytes, files.reserve(), watchdog::isClusterOutOfSpace, spaceAlarm);
     }
 
     private boolean rejectsQueued(PendingWrite write) {

@@ -45,7 +45,7 @@ public final class Metrics extends MetricFamilies {
     public final LiveGauge stalled = live(
             "nightjar_server_stalled", "1 while this member is blocked writing its log or vote, or applying, else 0.");
     public final LiveGauge diskFull =
-            live("nightjar_server_disk_full", "1 while this member's disk is full and its reserve in use, else 0.");
+            live("nightjar_server_disk_full", "1 while the disk of this member's store or log is full, else 0.");
     public final LiveCounter leaderChangesSeen = read(
             "etcd_server_leader_changes_seen_total", "Times that a leader appeared, the first one of a run included.");
     public final LiveGauge proposalsCommitted =

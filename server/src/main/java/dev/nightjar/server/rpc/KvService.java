@@ -56,8 +56,6 @@ public final class KvService {
     private final LongReplies longReplies;
     private final AnswerGate gate;
     private final ReadEstimate estimate;
-    private final DeleteLimit deleteLimit =
-            DeleteLimit.ofHeap(Runtime.getRuntime().maxMemory());
     private final RequestObserver observer;
     private final SizeLimit maxSize;
     private final TxnLimits txnLimits;
@@ -113,9 +111,6 @@ public final class KvService {
             return;
         }
         ApiError error = orTooLarge(RequestChecks.check(request), message);
-        if (error == null && deleteLimit.isExceededBy(request, node.store())) {
-            error = ApiError.REQUEST_TOO_LARGE;
-        }
         Expected expected = error == null ? sizes().expected(request) : Expected.LITTLE;
         write(call, CommandType.DELETE_RANGE, body, error, expected);
     }
@@ -210,9 +205,6 @@ public final class KvService {
         ApiError error = refused;
         if (error == null && txnLimits.isExceededBy(request)) {
             error = ApiError.TOO_MANY_OPS;
-        }
-        if (error == null && deleteLimit.isExceededBy(request, node.store())) {
-            error = ApiError.REQUEST_TOO_LARGE;
         }
         write(call, CommandType.TXN, body, error, error == null ? sizes().expected(request) : Expected.LITTLE);
     }

@@ -35,7 +35,7 @@ public abstract class ServerUnderTest implements AutoCloseable {
 
     private final Path directory;
     private final List<String> flags;
-    private final List<String> javaOptions;
+    private List<String> javaOptions;
     private int clientPort = Ports.free();
     private int peerPort = Ports.free();
     private Path dataDirectory;
@@ -57,6 +57,11 @@ public abstract class ServerUnderTest implements AutoCloseable {
 
     List<String> javaOptions() {
         return javaOptions;
+    }
+
+    /** Replaces the options of the JVM for later starts. */
+    public void setJavaOptions(String... options) {
+        javaOptions = List.of(options);
     }
 
     /** The program and those of its arguments that come before the flags of etcd. */
