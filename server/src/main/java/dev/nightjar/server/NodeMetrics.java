@@ -18,7 +18,10 @@ final class NodeMetrics {
         metrics.hasLeader.follow(() -> node.leaderKnown() ? 1 : 0);
         metrics.isLeader.follow(() -> node.status().leading() ? 1 : 0);
         metrics.isLearner.follow(() -> node.status().learner() ? 1 : 0);
-        metrics.stalled.follow(() -> node.storageFault() instanceof StorageFault fault && fault.stalled() ? 1 : 0);
+        metrics.stalled.follow(() -> {
+            StorageFault fault = node.storageFault();
+            return fault != null && fault.stalled() ? 1 : 0;
+        });
         metrics.diskFull.follow(() -> node.isDiskFull() ? 1 : 0);
         metrics.leaderChangesSeen.follow(node::leaderChanges);
         metrics.proposalsCommitted.follow(() -> node.status().committedIndex());

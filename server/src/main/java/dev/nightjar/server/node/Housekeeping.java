@@ -111,7 +111,8 @@ final class Housekeeping {
 
     private void watchHeap() {
         HeapQuota quota = new HeapQuota(
-                () -> parts.files.store().heapBytes() + parts.registries.lessor().heapBytes(),
+                () -> parts.files.store().heapBytes()
+                        + parts.registries.lessor().heapBytes(),
                 Runtime.getRuntime().maxMemory(),
                 // After a failure the next growth tries again.
                 () -> parts.spaceAlarm.ensureRaised(

@@ -79,7 +79,8 @@ final class NodeFiles implements AutoCloseable {
                 LogLink.ensure(directory.wal(), elsewhere);
             }
             DiskReserve reserve = DiskReserve.of(directory.reserve(), () -> disk.usableBytes(settings.dataDirectory()));
-            if (settings.logDirectory() instanceof Path logDirectory) {
+            Path logDirectory = settings.logDirectory();
+            if (logDirectory != null) {
                 reserve.setLogDisk(() -> disk.usableBytes(logDirectory));
             }
             log = logReader.begin(directory, reserve);

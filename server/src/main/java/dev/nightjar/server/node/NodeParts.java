@@ -89,7 +89,11 @@ final class NodeParts {
         queries.serve(PeerQueries.Topic.LEARNER, readiness::answer);
         MemberId self = files.identity().memberId();
         this.watchdog = new Watchdog(
-                self, consensus, queries, files.reserve()::isFull, settings.timing().election());
+                self,
+                consensus,
+                queries,
+                files.reserve()::isFull,
+                settings.timing().election());
         queries.serve(
                 PeerQueries.Topic.HEALTH,
                 (_, _) -> CompletableFuture.completedFuture(watchdog.state().encode()));

@@ -85,7 +85,8 @@ final class SpaceAlarm {
                 CommandType.ALARM,
                 request.toByteArray(),
                 loop,
-                result -> attempt.complete(result instanceof Result.Failed failed ? failed.error() : ApiError.NO_SPACE)));
+                result ->
+                        attempt.complete(result instanceof Result.Failed failed ? failed.error() : ApiError.NO_SPACE)));
         return attempt;
     }
 }

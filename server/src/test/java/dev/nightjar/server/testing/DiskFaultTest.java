@@ -29,6 +29,7 @@ import org.junit.jupiter.api.Timeout;
 /** Frozen, slow and full disks in a cluster, and the alarms that report them. */
 @Tag("full")
 @Timeout(120)
+@SuppressWarnings("NullAway.Init") // every test calls start
 class DiskFaultTest {
     private static final Duration LIMIT = Duration.ofSeconds(20);
     private static final Duration SHORT = Duration.ofMillis(300);
@@ -140,7 +141,9 @@ class DiskFaultTest {
         assertThat(firstLeader().http("/livez")).startsWith("200");
 
         cluster.member((first + 2) % 3).disk().fill();
-        await("the alarm", () -> NO_SPACE.equals(follower().put("some", 32 << 10).getDescription()));
+        await(
+                "the alarm",
+                () -> NO_SPACE.equals(follower().put("some", 32 << 10).getDescription()));
         assertThat(follower().alarms()).isNotEmpty();
 
         everyDisk(LocalDisk::repair);
@@ -152,6 +155,23 @@ class DiskFaultTest {
     }
 
     @Test
+    void the_alarm_is_raised_when_all_disks_are_full_and_the_cluster_recovers() throws Exception {
+        start(ClusterSettings.of(3));
+        everyDisk(LocalDisk::fill);
+
+        await(
+                "the alarm",
+                () -> NO_SPACE.equals(follower().put("some", 256 << 10).getDescription()));
+        clients.forEach(client -> assertThat(client.http("/health")).contains("ALARM NOSPACE"));
+
+        everyDisk(LocalDisk::repair);
+        await("a write", () -> {
+            follower().disarm();
+            return follower().put("again", 1).isOk();
+        });
+    }
+
+    @Test
     void the_leader_stays_while_all_disks_are_frozen() throws Exception {
         start(ClusterSettings.of(3));
         long term = follower().status().getRaftTerm();
@@ -159,7 +179,8 @@ class DiskFaultTest {
 
         assertThat(firstLeader().put("stuck", 1, 0, Duration.ofSeconds(2)).getCode())
                 .isEqualTo(Status.Code.DEADLINE_EXCEEDED);
-        clients.forEach(client -> await("a failed check", () -> client.http("/livez").startsWith("503")));
+        clients.forEach(
+                client -> await("a failed check", () -> client.http("/livez").startsWith("503")));
         assertThat(firstLeader().http("/metrics")).contains("etcd_server_is_leader 1");
 
         everyDisk(LocalDisk::repair);

@@ -77,7 +77,11 @@ final class OperatorClient implements AutoCloseable {
                 .setKey(ByteString.copyFromUtf8(key))
                 .setCountOnly(true)
                 .build();
-        return KVGrpc.newBlockingStub(channel).withDeadlineAfter(timeout).range(request).getCount() > 0;
+        return KVGrpc.newBlockingStub(channel)
+                        .withDeadlineAfter(timeout)
+                        .range(request)
+                        .getCount()
+                > 0;
     }
 
     boolean exists(String key) {

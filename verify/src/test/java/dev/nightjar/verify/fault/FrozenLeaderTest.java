@@ -55,11 +55,14 @@ class FrozenLeaderTest {
                     .getLeader();
             return current != 0 && current != id;
         });
-        Await.untilTaken("a write under the new leader", LIMIT, () -> cluster.api(follower)
-                .put("key", "second"));
-        Await.until("a failed health check", LIMIT, () -> ServerHttp.get(server, "/health")
-                .body()
-                .contains(reason));
+        Await.untilTaken(
+                "a write under the new leader",
+                LIMIT,
+                () -> cluster.api(follower).put("key", "second"));
+        Await.until(
+                "a failed health check",
+                LIMIT,
+                () -> ServerHttp.get(server, "/health").body().contains(reason));
         server.output().await("the member cannot write", LIMIT);
         assertThat(ServerHttp.get(cluster.server(follower), "/health").statusCode())
                 .isEqualTo(200);

@@ -32,13 +32,17 @@ import org.junit.jupiter.api.io.TempDir;
 class SmallHeapMemberTest {
     private static final int LARGE = 0;
     private static final int SMALL = 1;
+
+    /** Large transactions on a busy machine must not run into elections or the request timeout. */
+    private static final String PATIENT = "--election-timeout=10000";
+
     private static final int KEYS = 200_000;
 
     private final Cluster cluster;
 
     SmallHeapMemberTest(@TempDir Path directory) {
         // With two members every write waits for the small one.
-        cluster = Cluster.start(ServerKind.NIGHTJAR, directory, 2, "-Xmx1g", ManyKeys.FLAG);
+        cluster = Cluster.start(ServerKind.NIGHTJAR, directory, 2, "-Xmx1g", ManyKeys.FLAG, PATIENT);
         cluster.server(SMALL).setJavaOptions("-Xmx96m");
         restartSmallMember();
     }
@@ -69,7 +73,10 @@ class SmallHeapMemberTest {
     void the_number_of_keys_in_a_delete_does_not_depend_on_the_heap() throws Exception {
         ManyKeys.write(cluster.api(LARGE), KEYS);
 
-        assertThat(cluster.api(SMALL).kv().deleteRange(ManyKeys.delete().build()).getDeleted())
+        assertThat(cluster.api(SMALL)
+                        .kv()
+                        .deleteRange(ManyKeys.delete().build())
+                        .getDeleted())
                 .isEqualTo(KEYS);
 
         restartSmallMember();
@@ -81,7 +88,8 @@ class SmallHeapMemberTest {
         ApiClient api = cluster.api(LARGE);
         long lease = api.grant(3600);
         fillUntilAlarm(900, lease);
-        var _ = api.lease().leaseRevoke(LeaseRevokeRequest.newBuilder().setID(lease).build());
+        var _ = api.lease()
+                .leaseRevoke(LeaseRevokeRequest.newBuilder().setID(lease).build());
         assertThat(count()).isZero();
         disarmAndWrite();
 
