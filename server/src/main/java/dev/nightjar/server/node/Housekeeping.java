@@ -38,6 +38,9 @@ final class Housekeeping {
     /** Lets the request that found corruption receive its error before the member stops. */
     private static final long CORRUPTION_STOP_DELAY_MILLIS = 250;
 
+    /** Short, because writes go on until the alarm is applied. */
+    private static final long HEAP_CHECK_MILLIS = 100;
+
     private final NodeParts parts;
 
     Housekeeping(NodeParts parts) {
@@ -70,6 +73,8 @@ final class Housekeeping {
             new RoomOfRemovedFiles(store::removedBytes, Collector::collect).start(parts.threads.maintenance());
             new SpareHeap(SpareHeap.Heap.ofThisProcess(), Collector::collect).start(parts.threads.maintenance());
         }
+        watchDisk();
+        watchHeap();
         long timeoutNanos = parts.settings.requestTimeout().toNanos();
         parts.threads.every(EXPIRY_CHECK_MILLIS, () -> {
             parts.router.expire();
@@ -115,6 +120,27 @@ final class Housekeeping {
         var _ = parts.threads
                 .ticker()
                 .schedule(() -> parts.events.failed(finding), CORRUPTION_STOP_DELAY_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    private void watchDisk() {
+        long millis = parts.watchdog.interval().toMillis();
+        parts.threads.watchEvery(millis, parts.watchdog::tick);
+        parts.threads.every(millis, () -> {
+            if (parts.registries.members().all().size() > 1) {
+                parts.quota.checkAdditions(parts.counts.puts() + parts.counts.leasesGranted(), parts.threads.ticker());
+            }
+        });
+    }
+
+    private void watchHeap() {
+        HeapQuota quota = new HeapQuota(
+                () -> parts.files.store().heapBytes()
+                        + parts.registries.lessor().heapBytes(),
+                Runtime.getRuntime().maxMemory(),
+                // After a failure the next growth tries again.
+                () -> parts.spaceAlarm.ensureRaised(
+                        "leases and long keys take half of the heap", parts.threads.ticker(), _ -> {}));
+        parts.threads.every(HEAP_CHECK_MILLIS, quota);
     }
 
     /** A member that cannot go on takes no more writes, also while nobody has closed it yet. */

@@ -56,8 +56,6 @@ public final class KvService {
     private final LongReplies longReplies;
     private final AnswerGate gate;
     private final ReadEstimate estimate;
-    private final DeleteLimit deleteLimit =
-            DeleteLimit.ofHeap(Runtime.getRuntime().maxMemory());
     private final RequestObserver observer;
     private final SizeLimit maxSize;
     private final TxnLimits txnLimits;
@@ -94,7 +92,10 @@ public final class KvService {
             return;
         }
         long cost = RequestChecks.putCost(put.key().length, put.value().remaining());
-        ApiError error = node.refusesForSpace(cost) ? ApiError.NO_SPACE : orTooLarge(put.check(), message);
+        if (node.rejectsForSpace(cost, call.raw().loop(), call::fail)) {
+            return;
+        }
+        ApiError error = orTooLarge(put.check(), message);
         Expected expected = error == null && put.previous() ? sizes().expected(put.key()) : Expected.LITTLE;
         write(call, CommandType.PUT, body, error, expected);
     }
@@ -110,9 +111,6 @@ public final class KvService {
             return;
         }
         ApiError error = orTooLarge(RequestChecks.check(request), message);
-        if (error == null && deleteLimit.isExceededBy(request, node.store())) {
-            error = ApiError.REQUEST_TOO_LARGE;
-        }
         Expected expected = error == null ? sizes().expected(request) : Expected.LITTLE;
         write(call, CommandType.DELETE_RANGE, body, error, expected);
     }
@@ -188,9 +186,10 @@ public final class KvService {
                         may -> may.check(request))) {
             return;
         }
-        ApiError error = node.refusesForSpace(RequestChecks.cost(request))
-                ? ApiError.NO_SPACE
-                : RequestChecks.check(request, txnLimits.maxOps());
+        if (node.rejectsForSpace(RequestChecks.cost(request), call.raw().loop(), call::fail)) {
+            return;
+        }
+        ApiError error = RequestChecks.check(request, txnLimits.maxOps());
         if (error != null || !RequestChecks.isReadOnly(request)) {
             writeTxn(call, request, body, orTooLarge(error, message));
         } else if (!call.raw().tryRetain(body.length + TxnLimits.parsedBytes(request))) {
@@ -206,9 +205,6 @@ public final class KvService {
         ApiError error = refused;
         if (error == null && txnLimits.isExceededBy(request)) {
             error = ApiError.TOO_MANY_OPS;
-        }
-        if (error == null && deleteLimit.isExceededBy(request, node.store())) {
-            error = ApiError.REQUEST_TOO_LARGE;
         }
         write(call, CommandType.TXN, body, error, error == null ? sizes().expected(request) : Expected.LITTLE);
     }
