@@ -8,7 +8,8 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * Changes who takes part. Only the leader can, one change at a time; every change is safe by itself, whatever crashes
- * when. Futures fail with {@link MembershipException}. All methods may be called from any thread and none blocks.
+ * when. Futures fail with {@link MembershipException}. All methods may be called from any thread.
+ * A future completes when the new configuration is committed, past its joint stage.
  */
 public interface Membership {
 
@@ -20,6 +21,12 @@ public interface Membership {
      * removed that ends when its removal is committed, as far as this member knows.
      */
     boolean needs(MemberId member);
+
+    /** Whether this member is a voter, and not only in the new half of a joint configuration. */
+    boolean isVoter();
+
+    /** Whether this member leads and another has responded to it within an election timeout. May wait for a lock. */
+    boolean isResponsive(MemberId member);
 
     /** Where another member's log ended when it last answered this one, which leads; 0 if it has not. */
     long logEnd(MemberId member);

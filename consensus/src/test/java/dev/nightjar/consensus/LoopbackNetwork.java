@@ -87,6 +87,12 @@ final class LoopbackNetwork implements AutoCloseable {
         }
     }
 
+    /** Returns what opens a member's port again after the member has stopped, as a server's is while it shuts down. */
+    Runnable portOf(MemberId member) {
+        Port port = Objects.requireNonNull(ports.get(member));
+        return () -> ports.put(member, port);
+    }
+
     private synchronized boolean isCut(Link link) {
         return cut.contains(link);
     }

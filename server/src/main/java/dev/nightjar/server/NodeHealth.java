@@ -48,7 +48,7 @@ final class NodeHealth implements HealthSource {
 
     @Override
     public boolean learner() {
-        return node.status().learner();
+        return node.isLearner();
     }
 
     @Override

@@ -16,7 +16,7 @@ final class NodeMetrics {
     static void show(Metrics metrics, Node node) {
         metrics.hasLeader.follow(() -> node.leaderKnown() ? 1 : 0);
         metrics.isLeader.follow(() -> node.status().leading() ? 1 : 0);
-        metrics.isLearner.follow(() -> node.status().learner() ? 1 : 0);
+        metrics.isLearner.follow(() -> node.isLearner() ? 1 : 0);
         metrics.leaderChangesSeen.follow(node::leaderChanges);
         metrics.proposalsCommitted.follow(() -> node.status().committedIndex());
         metrics.proposalsApplied.follow(() -> node.status().appliedIndex());

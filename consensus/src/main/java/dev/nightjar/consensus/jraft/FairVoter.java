@@ -5,16 +5,21 @@
 package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.conf.Configuration;
+import com.alipay.sofa.jraft.conf.ConfigurationEntry;
+import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.core.State;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
+import com.alipay.sofa.jraft.util.RepeatedTimer;
 import com.google.protobuf.Message;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
 import java.util.List;
 import java.util.concurrent.Executor;
 
 /**
- * The engine's node, with two things that it gets wrong when members come and go, either of which can leave a cluster
+ * The engine's node, with three things that it gets wrong when members come and go, either of which can leave a cluster
  * without a leader for ever:
  *
  * <ul>
@@ -22,13 +27,43 @@ import java.util.concurrent.Executor;
  *       the candidate may be new to some only, or the one who is asked may be new itself and know nobody. The question
  *       changes nothing, and the vote itself goes by term and log alone.
  *   <li>A leader that loses the majority while it takes in a second voter believes for ever that it is still led.
+ *   <li>A member that starts as a learner has no election timer, also after its promotion.
  * </ul>
  */
 final class FairVoter extends QuickNode {
+    private static final VarHandle CONFIGURATION;
+    private static final VarHandle ELECTION_TIMER;
+
+    static {
+        try {
+            MethodHandles.Lookup fields = MethodHandles.privateLookupIn(NodeImpl.class, MethodHandles.lookup());
+            CONFIGURATION = fields.findVarHandle(NodeImpl.class, "conf", ConfigurationEntry.class);
+            ELECTION_TIMER = fields.findVarHandle(NodeImpl.class, "electionTimer", RepeatedTimer.class);
+        } catch (ReflectiveOperationException e) {
+            throw new ExceptionInInitializerError(e);
+        }
+    }
 
     /** See {@link QuickNode}. */
     FairVoter(String group, PeerId self, Executor executor) {
         super(group, self, executor);
+    }
+
+    /** Starts a learner's election timer, which has no effect until the learner is promoted. */
+    void startElectionTimer() {
+        ((RepeatedTimer) ELECTION_TIMER.get(this)).start();
+    }
+
+    /** Whether this member is in the newest configuration; in both halves, if that is a joint one. */
+    boolean isVoter() {
+        readLock.lock();
+        try {
+            ConfigurationEntry newest = (ConfigurationEntry) CONFIGURATION.get(this);
+            return newest.getConf().contains(getServerId())
+                    && (newest.isStable() || newest.getOldConf().contains(getServerId()));
+        } finally {
+            readLock.unlock();
+        }
     }
 
     @Override

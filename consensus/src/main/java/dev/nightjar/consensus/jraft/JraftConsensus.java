@@ -103,7 +103,7 @@ public final class JraftConsensus implements Consensus {
         this.node = new FairVoter("nightjar-" + GROUPS.incrementAndGet(), self, executor);
         this.members = new MembersView(node, self, executor);
         Duration limit = config.timing().election().plus(config.timing().election());
-        this.barriers = new ReadBarriers(node, driver, members, executor, limit);
+        this.barriers = new ReadBarriers(node, driver, members, executor, this::isStopped, limit);
         this.transfer = new LeadershipTransfer(node, executor, limit);
         this.snapshots = new SnapshotRequests(node, driver, executor, this::isStopped);
         this.earlyElection = new EarlyElection(node, driver, members, receiver, executor, config.timing());
@@ -220,6 +220,9 @@ public final class JraftConsensus implements Consensus {
                     "the consensus engine did not start" + (cause == null ? "" : ": " + cause.getMessage()), cause);
         }
         members.read();
+        if (members.isLearner()) {
+            node.startElectionTimer();
+        }
         receiver.open(new SnapshotMemory(node, driver::snapshot), this::takeHere, earlyElection::processEnded);
         earlyElection.open(opened);
     }
@@ -242,6 +245,9 @@ public final class JraftConsensus implements Consensus {
         members.refresh();
         transfer.roleChanged(role);
         earlyElection.roleChanged();
+        if (role.leader() != null) {
+            barriers.leaderChanged();
+        }
     }
 
     /**

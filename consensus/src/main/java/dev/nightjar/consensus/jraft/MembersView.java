@@ -5,7 +5,6 @@
 package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.conf.Configuration;
-import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.entity.LogEntry;
 import com.alipay.sofa.jraft.entity.PeerId;
 import dev.nightjar.consensus.MemberId;
@@ -28,7 +27,7 @@ final class MembersView {
     /** The engine takes a snapshot's configuration over right after the state machine has loaded it. */
     private static final long SNAPSHOT_MILLIS = 200;
 
-    private final NodeImpl node;
+    private final FairVoter node;
     private final PeerId self;
     private final Executor executor;
 
@@ -39,9 +38,10 @@ final class MembersView {
 
     private volatile boolean sole;
     private volatile boolean learner;
+    private volatile boolean voter;
     private volatile Members members = new Members(List.of(), List.of());
 
-    MembersView(NodeImpl node, PeerId self, Executor executor) {
+    MembersView(FairVoter node, PeerId self, Executor executor) {
         this.node = node;
         this.self = self;
         this.executor = executor;
@@ -79,6 +79,11 @@ final class MembersView {
     void truncated(long lastIndex) {
         needed.truncated(lastIndex);
         refresh();
+    }
+
+    /** See {@link dev.nightjar.consensus.Membership#isVoter}. */
+    boolean isVoter() {
+        return voter;
     }
 
     boolean isLearner() {
@@ -122,6 +127,7 @@ final class MembersView {
         needed.committed(lastApplied());
         @Nullable Configuration configuration = node.getCurrentConf();
         if (configuration != null) {
+            voter = node.isVoter();
             learner = configuration.getLearners().contains(self);
             members = new Members(
                     configuration.listPeers().stream().map(PeerIds::memberOf).toList(),

@@ -71,6 +71,22 @@ final class MembershipChanges implements Membership {
     }
 
     @Override
+    public boolean isVoter() {
+        return members.isVoter();
+    }
+
+    @Override
+    public boolean isResponsive(MemberId member) {
+        PeerId peer = PeerIds.peerOf(member);
+        try {
+            return node.listAlivePeers().contains(peer)
+                    || node.listAliveLearners().contains(peer);
+        } catch (IllegalStateException e) {
+            return false; // not the leader
+        }
+    }
+
+    @Override
     public long logEnd(MemberId member) {
         return ((MemberOptions) node.getOptions()).logEnds().of(member);
     }
@@ -80,7 +96,7 @@ final class MembershipChanges implements Membership {
         PeerId peer = PeerIds.peerOf(member);
         CompletableFuture<Void> added = change((configuration, done) -> {
             if (configuration.contains(peer)) {
-                done.run(Status.OK());
+                confirm(configuration, done);
             } else {
                 node.getOptions().setCatchupMargin(lackWhenVoting.getAsInt());
                 node.addPeer(peer, done);
@@ -114,7 +130,7 @@ final class MembershipChanges implements Membership {
         PeerId peer = PeerIds.peerOf(member);
         return change((configuration, done) -> {
             if (configuration.contains(peer) || configuration.getLearners().contains(peer)) {
-                done.run(Status.OK());
+                confirm(configuration, done);
             } else {
                 node.addLearners(List.of(peer), done);
             }
@@ -150,9 +166,14 @@ final class MembershipChanges implements Membership {
             } else if (configuration.getLearners().contains(peer)) {
                 node.removeLearners(List.of(peer), done);
             } else {
-                done.run(Status.OK());
+                confirm(configuration, done);
             }
         });
+    }
+
+    /** For a change that is in the log already: it may not be committed yet, and JRaft is then busy. */
+    private void confirm(Configuration configuration, Closure done) {
+        node.changePeers(configuration, done);
     }
 
     private CompletableFuture<Void> change(Step step) {

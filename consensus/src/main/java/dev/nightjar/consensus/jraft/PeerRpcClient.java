@@ -197,7 +197,7 @@ final class PeerRpcClient implements RpcClient {
             } else if (isOvertaken(answer)) {
                 callback.complete(null, new RemotingException("a snapshot is under way"));
             } else {
-                logEnds.heard(target, answer);
+                logEnds.heard(target, request, answer);
                 callback.complete(answer, null);
             }
             if (request instanceof AppendEntriesRequest append && append.getEntriesCount() > 0) {

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,6 +40,7 @@ final class ReadBarriers {
     private final StateMachineDriver driver;
     private final MembersView members;
     private final Executor executor;
+    private final BooleanSupplier stopped;
     private final Duration limit;
 
     /** Guarded by this, as is {@link #waiting}. */
@@ -46,11 +48,12 @@ final class ReadBarriers {
 
     private @Nullable CompletableFuture<Long> waiting;
 
-    ReadBarriers(NodeImpl node, StateMachineDriver driver, MembersView members, Executor executor, Duration limit) {
+    ReadBarriers(NodeImpl node, StateMachineDriver driver, MembersView members, Executor executor, BooleanSupplier stopped, Duration limit) {
         this.node = node;
         this.driver = driver;
         this.members = members;
         this.executor = executor;
+        this.stopped = stopped;
         this.limit = limit;
     }
 
@@ -72,6 +75,17 @@ final class ReadBarriers {
         }
         begin(started);
         return started.copy();
+    }
+
+    /** Asks a new leader at once: the old one may never respond to the round in progress. */
+    void leaderChanged() {
+        CompletableFuture<Long> round;
+        synchronized (this) {
+            round = running;
+        }
+        if (round != null) {
+            executor.execute(() -> attempt(round));
+        }
     }
 
     private void begin(CompletableFuture<Long> round) {
@@ -121,11 +135,11 @@ final class ReadBarriers {
         }
     }
 
-    private static ProposalFailure failureOf(Status status) {
-        return switch (status.getRaftError()) {
-            case EBUSY -> ProposalFailure.OVERLOADED;
-            case EHOSTDOWN, ENODESHUTDOWN, ESTOP -> ProposalFailure.STOPPED;
-            default -> ProposalFailure.NOT_LEADER;
-        };
+    /** The status does not tell whose shutdown it reports: a follower gets the leader's. */
+    private ProposalFailure failureOf(Status status) {
+        if (stopped.getAsBoolean()) {
+            return ProposalFailure.STOPPED;
+        }
+        return status.getRaftError() == RaftError.EBUSY ? ProposalFailure.OVERLOADED : ProposalFailure.NOT_LEADER;
     }
 }

@@ -103,13 +103,32 @@ public final class MemberRegistry {
     /** Removes a member for ever; not the last voter that has data, as nothing could be done after that. */
     public @Nullable ApiError remove(long id) {
         Member member = members.get(id);
+        ApiError error = checkRemove(id);
+        if (member != null && error == null) {
+            forget(member);
+        }
+        return error;
+    }
+
+    /** The error that {@link #remove} would return now. Any thread. */
+    public @Nullable ApiError checkRemove(long id) {
+        Member member = find(id);
         if (member == null) {
             return ApiError.MEMBER_NOT_FOUND;
         }
         if (!member.getIsLearner() && view.stream().noneMatch(other -> other.getID() != id && isStartedVoter(other))) {
             return ApiError.MEMBERS_NOT_STARTED;
         }
-        forget(member);
+        return null;
+    }
+
+    /** The member with this id, or null. Any thread. */
+    public @Nullable Member find(long id) {
+        for (Member member : view) {
+            if (member.getID() == id) {
+                return member;
+            }
+        }
         return null;
     }
 

@@ -6,12 +6,12 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
-import dev.nightjar.consensus.Members;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.server.peer.PeerNetwork;
-import java.util.stream.Stream;
 
 /** How far the others have got with the log, as the leader knows. Any thread. */
-record Followers(Consensus consensus, PeerNetwork network) {
+record Followers(Consensus consensus, MemberRegistry registry, PeerNetwork network) {
 
     /**
      * Whether another snapshot would cut the log where a member that can be reached still needs it; false if this one does
@@ -19,10 +19,10 @@ record Followers(Consensus consensus, PeerNetwork network) {
      */
     boolean needLog() {
         ConsensusStatus status = consensus.status();
-        Members members = consensus.membership().members();
         return status.leading()
                 && status.snapshotIndex() > 0
-                && Stream.concat(members.voters().stream(), members.learners().stream())
+                && registry.all().stream() // unlike the Raft configuration, it includes a voter that is catching up
+.map(member -> new MemberId(member.getID()))
                         .filter(member -> !member.equals(status.leader()) && network.connectedSinceNanos(member) != 0)
                         .anyMatch(member -> consensus.membership().logEnd(member) <= status.snapshotIndex());
     }

@@ -5,7 +5,6 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
-import dev.nightjar.consensus.MembershipKeeper;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
@@ -42,7 +41,7 @@ final class Housekeeping {
         parts.events.takeSnapshots(new SnapshotTrigger(
                 parts.settings.snapshotCount(),
                 snapshotIndex,
-                new Followers(parts.consensus, parts.network)::needLog,
+                new Followers(parts.consensus, parts.registries.members(), parts.network)::needLog,
                 parts.consensus::snapshot));
         closeWhen(parts.events.stopped(), parts.batcher, parts.router);
         parts.maintenance.start();
@@ -67,14 +66,11 @@ final class Housekeeping {
         });
         parts.threads.every(ROUTER_CHECK_MILLIS, parts.router::tick);
         parts.threads.every(LEASE_CHECK_MILLIS, parts.leaseKeeper::tick);
-        MembershipKeeper keeper = new MembershipKeeper(
-                parts.consensus,
-                new ListedMembers(parts.registries.members(), parts.network::connectedSinceNanos),
-                parts.threads.ticker());
+        parts.membership.serve();
+        parts.threads.every(MEMBERS_CHECK_MILLIS, parts.membership::tick);
         RegistryFollower follower = new RegistryFollower(
                 parts.files.identity(),
                 parts.registries.members(),
-                keeper,
                 parts.threads.ticker(),
                 () -> parts.consensus.membership().needs(parts.files.identity().memberId()),
                 parts.network::isExpelled,

@@ -14,6 +14,7 @@ import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.AnswerBudget;
 import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.OperationCounts;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.apply.Result;
@@ -126,15 +127,19 @@ public final class Node implements AutoCloseable {
     }
 
     /**
-     * Tells all members this member's name and addresses, once there is a leader; completes when that is replicated.
-     * Tries again until it is.
+     * Tells all members this member's name and addresses, once there is a leader; completes when that is replicated
+     * and, unless it is a learner, its vote counts. Tries again until then.
      */
     @SuppressWarnings("FutureReturnValueIgnored") // the callback is the whole reaction
     public CompletableFuture<Void> publishSelf() {
         Member told = parts.settings.self().toBuilder()
                 .setID(identity().memberId().value())
                 .build();
-        SelfPublication self = new SelfPublication(told, this::submit, parts.threads.ticker());
+        SelfPublication self = new SelfPublication(
+                told,
+                this::submit,
+                () -> isLearner() || parts.consensus.membership().isVoter(),
+                parts.threads.ticker());
         parts.events.led().thenRunAsync(self::begin, parts.threads.ticker());
         return self.published();
     }
@@ -315,9 +320,9 @@ public final class Node implements AutoCloseable {
         return parts.queries;
     }
 
-    /** Whether a learner could vote already; fails if there is no leader to ask. */
-    public CompletableFuture<Boolean> isInSync(MemberId learner) {
-        return parts.readiness.of(learner);
+    /** Changes the membership; completes once the change has taken effect, or with {@link Result.Failed}. */
+    public CompletableFuture<Result> changeMembers(MemberChange change) {
+        return parts.membership.submit(change);
     }
 
     /** Where this member stands in the log. */
@@ -332,7 +337,8 @@ public final class Node implements AutoCloseable {
 
     /** Whether this member has no vote yet; cheap. */
     public boolean isLearner() {
-        return parts.consensus.status().learner();
+        Member self = members().find(identity().memberId().value());
+        return self == null ? parts.consensus.status().learner() : self.getIsLearner();
     }
 
     /** Whether a leader is known; cheap. */
@@ -381,6 +387,7 @@ public final class Node implements AutoCloseable {
         closing = true;
         parts.files.reserve().close();
         parts.maintenance.close();
+        parts.membership.close();
         parts.batcher.close();
         parts.consensus.close();
         parts.router.close();

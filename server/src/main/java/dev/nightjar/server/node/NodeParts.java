@@ -38,7 +38,7 @@ final class NodeParts {
     final ProposalBatcher batcher;
     final ReadBarrier readBarrier;
     final PeerQueries queries;
-    final LearnerReadiness readiness;
+    final MembershipRequests membership;
     final OperationCounts counts;
     final AnswerBudget answers;
     final StoreQuota quota;
@@ -80,10 +80,16 @@ final class NodeParts {
         this.batcher = new ProposalBatcher(
                 own, router::propose, System::nanoTime, files.reserve()::refuses, ProposalBatcher.bytesFor(heapBytes));
         this.leaseKeeper = new LeaseKeeper(registries.lessor(), System::nanoTime, batcher::submit, threads.ticker());
-        this.readBarrier = new ReadBarrier(consensus, settings.requestTimeout());
+        this.readBarrier = new ReadBarrier(consensus, stopped::isDone, settings.requestTimeout());
         this.queries = new PeerQueries(network);
-        this.readiness = new LearnerReadiness(consensus, queries, settings.requestTimeout());
-        queries.serve(PeerQueries.Topic.LEARNER, readiness::answer);
+        this.membership = new MembershipRequests(
+                files.identity().memberId(),
+                consensus,
+                registries.members(),
+                network,
+                queries,
+                batcher::submit,
+                settings);
         this.quota = new StoreQuota(
                 settings.quotaBytes(),
                 files.reserve()::isTouched,

@@ -15,27 +15,29 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * What a linearizable read waits for, also while there is no leader. Called on the loops, each with its own reads.
  *
+ * @param stopped whether this member cannot go on, as after its removal
  * @param timeout how long one read waits
  * @param late reads that have waited so long in vain
  * @param repeated barriers that failed, after which their reads tried again
  * @param capacity limits waiting reads, because those of cancelled calls no longer count against the request budget
  */
-record ReadBarrier(Consensus consensus, Duration timeout, LongAdder late, LongAdder repeated, Semaphore capacity) {
+record ReadBarrier(Consensus consensus, BooleanSupplier stopped, Duration timeout, LongAdder late, LongAdder repeated, Semaphore capacity) {
     /** Between two tries: far shorter than an election. */
     private static final long PAUSE_MILLIS = 50;
 
     /** Allows as many waiting reads as the request budget allows open calls. */
     private static final int HEAP_BYTES_PER_READ = 8 << 10;
 
-    ReadBarrier(Consensus consensus, Duration timeout) {
+    ReadBarrier(Consensus consensus, BooleanSupplier stopped, Duration timeout) {
         int maxReads = Math.clamp(Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_READ, 1, Integer.MAX_VALUE);
-        this(consensus, timeout, new LongAdder(), new LongAdder(), new Semaphore(maxReads));
+        this(consensus, stopped, timeout, new LongAdder(), new LongAdder(), new Semaphore(maxReads));
     }
 
     /** Calls back, on the loop, as {@link Node#afterReadBarrier} promises. */
@@ -64,7 +66,7 @@ record ReadBarrier(Consensus consensus, Duration timeout, LongAdder late, LongAd
             return;
         }
         barrier.whenComplete((index, failure) -> {
-            if (failure == null || isStopped(failure)) {
+            if (failure == null || isStopped(failure) || stopped.getAsBoolean()) {
                 loop.execute(() -> then.accept(failure == null ? null : ApiError.STOPPED));
             } else if (endNanos - System.nanoTime() <= 0) {
                 late.increment();

@@ -6,7 +6,6 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.consensus.MembershipKeeper;
 import dev.nightjar.core.cluster.MemberRegistry;
 import java.util.List;
 import java.util.concurrent.ScheduledExecutorService;
@@ -19,8 +18,7 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.spi.LoggingEventBuilder;
 
 /**
- * What follows when members come, change or go: the server's log tells of it in etcd's words, those who take part in
- * the replicated log change with them, and a member that was removed itself ends. Owned by the ticker.
+ * Logs changes of the registry with etcd's messages, and stops this member once it is removed. Owned by the ticker.
  */
 final class RegistryFollower {
     private static final Logger LOG = LoggerFactory.getLogger(RegistryFollower.class);
@@ -30,7 +28,6 @@ final class RegistryFollower {
 
     private final Identity self;
     private final MemberRegistry registry;
-    private final MembershipKeeper keeper;
     private final ScheduledExecutorService ticker;
     private final BooleanSupplier needed;
     private final BooleanSupplier expelled;
@@ -39,21 +36,20 @@ final class RegistryFollower {
     private boolean leaving;
 
     /**
-     * @param needed whether this member leads or has a vote, as far as the log knows; its own removal may need both
+     * @param needed whether this member leads or has a vote, as far as the log knows: a leader of an older version
+     *     records a removal before it changes the Raft configuration
      * @param expelled whether others say that this member was removed, which it may have missed
      * @param end is given the reason when this member has to end
      */
     RegistryFollower(
             Identity self,
             MemberRegistry registry,
-            MembershipKeeper keeper,
             ScheduledExecutorService ticker,
             BooleanSupplier needed,
             BooleanSupplier expelled,
             Consumer<Throwable> end) {
         this.self = self;
         this.registry = registry;
-        this.keeper = keeper;
         this.ticker = ticker;
         this.needed = needed;
         this.expelled = expelled;
@@ -74,7 +70,6 @@ final class RegistryFollower {
             var _ = ticker.schedule(
                     () -> end.accept(new MemberRemovedException()), LEAVE_MILLIS, TimeUnit.MILLISECONDS);
         }
-        keeper.look();
     }
 
     private void tell(List<Member> before, List<Member> now) {

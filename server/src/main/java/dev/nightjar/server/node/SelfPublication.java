@@ -11,6 +11,7 @@ import dev.nightjar.core.apply.Result;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
@@ -22,12 +23,15 @@ final class SelfPublication {
 
     private final Member self;
     private final Consumer<PendingWrite> log;
+    private final BooleanSupplier joined;
     private final ScheduledExecutorService ticker;
     private final CompletableFuture<Void> published = new CompletableFuture<>();
 
-    SelfPublication(Member self, Consumer<PendingWrite> log, ScheduledExecutorService ticker) {
+    /** @param joined whether the Raft configuration gives this member the role that the registry does */
+    SelfPublication(Member self, Consumer<PendingWrite> log, BooleanSupplier joined, ScheduledExecutorService ticker) {
         this.self = self;
         this.log = log;
+        this.joined = joined;
         this.ticker = ticker;
     }
 
@@ -40,10 +44,19 @@ final class SelfPublication {
         log.accept(PendingWrite.of(CommandType.MEMBER_SET, self.toByteArray(), ticker, this::ended));
     }
 
+    /** Once a new voter reports that it is ready, an operator may stop another one. */
+    private void awaitJoined() {
+        if (joined.getAsBoolean()) {
+            published.complete(null);
+        } else {
+            var _ = ticker.schedule(this::awaitJoined, PAUSE_MILLIS, TimeUnit.MILLISECONDS);
+        }
+    }
+
     @SuppressWarnings("FutureReturnValueIgnored") // ends with the ticker
     private void ended(Result result) {
         if (!(result instanceof Result.Failed failed)) {
-            published.complete(null);
+            awaitJoined();
         } else if (failed.error() == ApiError.STOPPED) {
             published.completeExceptionally(
                     new IllegalStateException(failed.error().text()));

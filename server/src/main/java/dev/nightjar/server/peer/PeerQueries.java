@@ -22,14 +22,18 @@ public final class PeerQueries {
 
     /** What a question is about. */
     public enum Topic {
-        /** Whether a learner has nearly all of the log. */
+        /** Whether a learner has nearly all of the log; sent only by older versions. */
         LEARNER(1),
         /** The hash of the history, to be computed. */
         HASH(2),
         /** The hash that is kept of a compaction. */
         COMPACTION_HASH(3),
         /** The version of the program. */
-        VERSION(4);
+        VERSION(4),
+        /** A removal or promotion, for the leader to carry out. */
+        VOTER_CHANGE(7),
+        /** Whether the member has applied everything that was committed before the query. */
+        READ_BARRIER(8);
 
         private final int number;
 

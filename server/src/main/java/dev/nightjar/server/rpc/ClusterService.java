@@ -19,7 +19,6 @@ import dev.nightjar.api.etcdserverpb.MemberUpdateResponse;
 import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.server.config.ConfigException;
@@ -27,21 +26,29 @@ import dev.nightjar.server.config.MemberIds;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.PendingWrite;
 import io.netty.buffer.ByteBuf;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The Cluster service: who the members are, and changes of that. What speaks against a change is looked for here, as far
- * as it depends on who runs, and for good when the log brings the change. Runs on the calls' loops.
+ * The Cluster service. The member that receives a change applies {@code --strict-reconfig-check} to it, as in etcd; the
+ * leader and the registry check the rest. Runs on the calls' loops.
  */
 public final class ClusterService {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterService.class);
+
+    private static final long RECHECK_MILLIS = 50;
+
+    /** One of the checks of {@link StrictReconfiguration}. */
+    private interface StrictRule {
+        @Nullable
+        ApiError check(StrictReconfiguration state);
+    }
 
     private final Node node;
     private final HeaderWriter headers;
@@ -105,7 +112,7 @@ public final class ClusterService {
                 .build();
         change(
                 call,
-                rules.strict() ? strict().add(request.getIsLearner()) : null,
+                strict -> strict.add(request.getIsLearner()),
                 new MemberChange(MemberChange.Kind.ADD, added, rules.maxLearners()),
                 members -> MemberAddResponse.newBuilder()
                         .setHeader(header())
@@ -133,7 +140,7 @@ public final class ClusterService {
         }
         change(
                 call,
-                rules.strict() ? strict().remove(new MemberId(request.getID())) : null,
+                strict -> strict.remove(new MemberId(request.getID())),
                 changeOf(MemberChange.Kind.REMOVE, request.getID(), List.of()),
                 members -> MemberRemoveResponse.newBuilder()
                         .setHeader(header())
@@ -149,7 +156,7 @@ public final class ClusterService {
         }
         change(
                 call,
-                null,
+                _ -> null,
                 changeOf(MemberChange.Kind.UPDATE, request.getID(), request.getPeerURLsList()),
                 members -> MemberUpdateResponse.newBuilder()
                         .setHeader(header())
@@ -164,31 +171,10 @@ public final class ClusterService {
             return;
         }
         long id = request.getID();
-        if (node.members().all().stream().noneMatch(member -> member.getID() == id && member.getIsLearner())) {
-            promote(call, id, null); // the registry says what is wrong
-            return;
-        }
-        var _ = node.isInSync(new MemberId(id))
-                .whenCompleteAsync(
-                        (ready, failure) -> call.step(() -> promote(call, id, unready(ready, failure))),
-                        call.raw().loop());
-    }
-
-    private static @Nullable ApiError unready(@Nullable Boolean ready, @Nullable Throwable failure) {
-        if (failure != null || ready == null) {
-            LOG.atWarn().setCause(failure).log("no leader tells whether a learner is ready");
-            return ApiError.NO_LEADER;
-        }
-        return ready ? null : ApiError.LEARNER_NOT_READY;
-    }
-
-    private void promote(UnaryCall call, long id, @Nullable ApiError unready) {
-        if (!call.reauthorize()) {
-            return;
-        }
+        Member listed = node.members().find(id);
         change(
                 call,
-                unready == null && rules.strict() ? strict().promote() : unready,
+                strict -> listed != null && listed.getIsLearner() ? strict.promote() : null,
                 changeOf(MemberChange.Kind.PROMOTE, id, List.of()),
                 members -> MemberPromoteResponse.newBuilder()
                         .setHeader(header())
@@ -201,16 +187,29 @@ public final class ClusterService {
                 kind, Member.newBuilder().setID(id).addAllPeerURLs(peerUrls).build(), 0);
     }
 
-    private StrictReconfiguration strict() {
-        return new StrictReconfiguration(
-                node.members().all(), node.identity().memberId(), node::connectedSinceNanos, System.nanoTime());
+    /** What {@code --strict-reconfig-check} says after the given time, if no connection changes until then. */
+    private @Nullable ApiError check(StrictRule rule, long afterNanos) {
+        return rules.strict()
+                ? rule.check(new StrictReconfiguration(
+                        node.members().all(),
+                        node.identity().memberId(),
+                        node::connectedSinceNanos,
+                        System.nanoTime() + afterNanos))
+                : null;
     }
 
     private void change(
-            UnaryCall call,
-            @Nullable ApiError refused,
-            MemberChange change,
-            Function<List<Member>, MessageLite> answer) {
+            UnaryCall call, StrictRule rule, MemberChange change, Function<List<Member>, MessageLite> answer) {
+        ApiError refused = check(rule, 0);
+        if (refused != null && check(rule, StrictReconfiguration.CONNECT_GRACE_NANOS) == null) {
+            Runnable again = () -> {
+                if (call.reauthorize()) {
+                    change(call, rule, change, answer);
+                }
+            };
+            var _ = call.raw().loop().schedule(() -> call.step(again), RECHECK_MILLIS, TimeUnit.MILLISECONDS);
+            return;
+        }
         if (refused != null) {
             LOG.atWarn()
                     .addKeyValue("change", change.kind())
@@ -221,18 +220,20 @@ public final class ClusterService {
             call.fail(refused);
             return;
         }
-        node.submit(PendingWrite.of(
-                CommandType.MEMBER_CHANGE, change.encode(), call.raw().loop(), result -> {
-                    if (result instanceof Result.MembersChanged changed) {
-                        tell(change, null);
-                        call.reply(Messages.frame(call.raw(), answer.apply(changed.members())));
-                    } else if (result instanceof Result.Failed failed) {
-                        tell(change, failed.error());
-                        call.fail(failed.error());
-                    } else {
-                        throw new IllegalStateException("not an answer to a change of members: " + result);
-                    }
-                }));
+        var _ = node.changeMembers(change)
+                .whenCompleteAsync(
+                        (result, failure) -> call.step(() -> {
+                            if (result instanceof Result.MembersChanged changed) {
+                                tell(change, null);
+                                call.reply(Messages.frame(call.raw(), answer.apply(changed.members())));
+                            } else if (result instanceof Result.Failed failed) {
+                                tell(change, failed.error());
+                                call.fail(failed.error());
+                            } else {
+                                throw new IllegalStateException("a membership change ended with " + result, failure);
+                            }
+                        }),
+                        call.raw().loop());
     }
 
     private void tell(MemberChange change, @Nullable ApiError error) {

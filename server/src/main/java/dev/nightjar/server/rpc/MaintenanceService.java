@@ -89,7 +89,7 @@ public final class MaintenanceService {
                 .setRaftIndex(status.committedIndex())
                 .setRaftTerm(status.term())
                 .setRaftAppliedIndex(status.appliedIndex())
-                .setIsLearner(status.learner())
+                .setIsLearner(node.isLearner())
                 .setStorageVersion(version.full())
                 .setDowngradeInfo(downgrade);
         if (leader == null) {

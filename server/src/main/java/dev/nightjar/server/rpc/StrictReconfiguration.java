@@ -26,6 +26,13 @@ record StrictReconfiguration(
     /** A younger connection says little: a member that comes and goes is none to count on. */
     static final long STEADY_NANOS = 5_000_000_000L;
 
+    /**
+     * A change waits for connections that will be steady within this time. Scripts count the five seconds from when the
+     * members are ready, but two followers may connect later: they redial twice a second, and a JVM's first TLS
+     * handshake is slow.
+     */
+    static final long CONNECT_GRACE_NANOS = 2_000_000_000L;
+
     @Nullable
     ApiError add(boolean learner) {
         List<Member> voters = voters();

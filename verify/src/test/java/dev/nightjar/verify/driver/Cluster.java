@@ -97,7 +97,8 @@ public final class Cluster implements AutoCloseable {
     private PeerPort openPort(int member) {
         int port = Ports.free();
         int advertised = lines == null ? port : lines.lead(member, port);
-        return new PeerPort("http://127.0.0.1:" + port, "http://127.0.0.1:" + advertised);
+        String host = flags.contains("--peer-auto-tls") ? "https://127.0.0.1:" : "http://127.0.0.1:";
+        return new PeerPort(host + port, host + advertised);
     }
 
     private void describe(PeerPort port, String all, String state) {

@@ -1,0 +1,67 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.consensus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Read barriers of a follower whose leader goes away. */
+class ReadBarrierTest {
+    private static final Duration LIMIT = Duration.ofSeconds(20);
+
+    @TempDir
+    Path directory;
+
+    private static List<MemberId> followers(TestCluster cluster, MemberId leader) {
+        List<MemberId> followers =
+                cluster.members().stream().filter(member -> !member.equals(leader)).toList();
+        cluster.changes.awaitThat(() -> followers.stream()
+                .allMatch(member -> leader.equals(cluster.consensus(member).status().leader())));
+        return followers;
+    }
+
+    @Test
+    void the_shutdown_of_the_leader_is_not_reported_as_that_of_the_follower() throws Exception {
+        try (TestCluster cluster = TestCluster.patient(directory, 3)) {
+            MemberId leader = cluster.awaitLeader();
+            MemberId follower = followers(cluster, leader).getFirst();
+            cluster.network.isolate(leader); // so that it does not hand over
+            Runnable reopen = cluster.network.portOf(leader);
+            cluster.stop(leader);
+            reopen.run();
+            cluster.network.heal();
+
+            Throwable failure = catchThrowable(cluster.consensus(follower).readBarrier(LIMIT)::join);
+
+            assertThat(failure.getCause())
+                    .isInstanceOfSatisfying(
+                            ConsensusException.class,
+                            e -> assertThat(e.failure()).isEqualTo(ProposalFailure.NOT_LEADER));
+        }
+    }
+
+    @Test
+    void a_barrier_that_waits_for_a_silent_leader_passes_under_the_next() throws Exception {
+        try (TestCluster cluster = TestCluster.patient(directory, 3)) {
+            MemberId leader = cluster.awaitLeader();
+            List<MemberId> followers = followers(cluster, leader);
+            cluster.network.isolate(leader);
+            List<CompletableFuture<Long>> barriers = followers.stream()
+                    .map(member -> cluster.consensus(member).readBarrier(LIMIT))
+                    .toList();
+
+            cluster.network.announceEnd(leader, followers);
+
+            assertThat(barriers).allSatisfy(barrier -> assertThat(barrier).succeedsWithin(LIMIT));
+        }
+    }
+}

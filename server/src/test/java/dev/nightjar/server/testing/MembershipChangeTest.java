@@ -1,0 +1,271 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.testing;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.server.StartFailure;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** A membership change that was acknowledged has taken effect. */
+@Tag("full")
+@Timeout(180)
+final class MembershipChangeTest {
+    private static final Duration LAG = Duration.ofMillis(100);
+
+    /** Without the strict check, which refuses changes during a cluster's first five seconds. */
+    private static ClusterSettings settings(int members) {
+        return ClusterSettings.of(members).with("strict-reconfig-check", "false");
+    }
+
+    private static AdminClient admin(LocalCluster cluster, int member) {
+        return new AdminClient(cluster.member(member));
+    }
+
+    private static void assertWritable(LocalMember member) {
+        try (TextClient client = new TextClient(member)) {
+            client.put("key", member.toString());
+            assertThat(client.get("key")).isEqualTo(member.toString());
+        }
+    }
+
+    private static Random seeded() {
+        long seed = Long.getLong("nightjar.seed", System.nanoTime());
+        System.out.println("seed " + seed);
+        return new Random(seed);
+    }
+
+    private static int follower(LocalCluster cluster, List<Integer> members) {
+        int leader = cluster.leader();
+        return members.stream().filter(member -> member != leader).findFirst().orElseThrow();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"follower, leader", "follower, follower", "leader, leader", "leader, follower"})
+    void three_shrink_to_one_though_each_is_killed_as_soon_as_it_is_removed(String removed, String asked)
+            throws StartFailure {
+        try (LocalCluster cluster = LocalCluster.start(settings(3))) {
+            List<Integer> left = new ArrayList<>(List.of(0, 1, 2));
+            while (left.size() > 1) {
+                int target = removed.equals("leader") ? cluster.leader() : follower(cluster, left);
+                int via = asked.equals("leader") ? cluster.leader() : follower(cluster, left);
+                List<Member> members =
+                        admin(cluster, via).remove(admin(cluster, target).id());
+                cluster.member(target).kill();
+                left.remove(Integer.valueOf(target));
+                assertThat(members).hasSameSizeAs(left);
+                left.forEach(member -> assertThat(admin(cluster, member).list()).isEqualTo(members));
+            }
+            LocalMember last = cluster.member(left.getFirst());
+            assertWritable(last);
+            last.kill();
+            last.start();
+            assertWritable(last);
+        }
+    }
+
+    @Test
+    void five_shrink_to_one_in_random_order() throws StartFailure {
+        Random random = seeded();
+        try (LocalCluster cluster = LocalCluster.start(settings(5))) {
+            List<Integer> left = new ArrayList<>(List.of(0, 1, 2, 3, 4));
+            while (left.size() > 1) {
+                int target = random.nextBoolean() ? cluster.leader() : left.get(random.nextInt(left.size()));
+                long id = admin(cluster, target).id();
+                if (left.size() > 2 && random.nextInt(3) == 0) {
+                    cluster.member(target).kill();
+                    left.remove(Integer.valueOf(target));
+                }
+                admin(cluster, left.get(random.nextInt(left.size()))).remove(id);
+                if (random.nextBoolean()) {
+                    cluster.member(target).kill();
+                } else {
+                    cluster.member(target).stop();
+                }
+                left.remove(Integer.valueOf(target));
+            }
+            assertWritable(cluster.member(left.getFirst()));
+        }
+    }
+
+    @Test
+    void concurrent_removals_of_all_members_leave_one_that_works() throws Exception {
+        try (LocalCluster cluster = LocalCluster.start(settings(3));
+                ExecutorService threads = Executors.newCachedThreadPool()) {
+            List<Long> ids =
+                    IntStream.range(0, 3).mapToObj(i -> admin(cluster, i).id()).toList();
+            List<CompletableFuture<String>> outcomes = IntStream.range(0, 3)
+                    .mapToObj(i -> CompletableFuture.runAsync(
+                                    () -> {
+                                        admin(cluster, i).remove(ids.get(i));
+                                        cluster.member(i).kill();
+                                    },
+                                    threads)
+                            .handle((_, failure) -> failure == null
+                                    ? "removed"
+                                    : failure.getCause().getMessage()))
+                    .toList();
+            List<String> texts = outcomes.stream().map(CompletableFuture::join).toList();
+            String refusal = "UNKNOWN: etcdserver: re-configuration failed due to not enough started members";
+            assertThat(texts).containsExactlyInAnyOrder("removed", "removed", refusal);
+            assertWritable(cluster.member(texts.indexOf(refusal)));
+        }
+    }
+
+    @Test
+    void a_removal_that_would_leave_no_running_majority_is_refused() throws StartFailure {
+        try (LocalCluster cluster = LocalCluster.start(settings(3))) {
+            int leader = cluster.leader();
+            cluster.firewall().isolate((leader + 1) % 3);
+            long id = admin(cluster, (leader + 2) % 3).id();
+            assertThatThrownBy(() -> admin(cluster, leader).remove(id))
+                    .hasMessage("UNAVAILABLE: etcdserver: unhealthy cluster");
+            assertWritable(cluster.member(leader));
+        }
+    }
+
+    /** Each round trip of the leader takes {@link #LAG}: read barrier, joint entry, final entry, registry entry. */
+    @Test
+    void a_removal_survives_the_death_of_the_leader_at_any_step() throws Exception {
+        Random random = seeded();
+        try (LocalCluster cluster = LocalCluster.start(settings(5))) {
+            int leader = cluster.leader();
+            int target = (leader + 1) % 5;
+            int via = (leader + 2) % 5;
+            long id = admin(cluster, target).id();
+            IntStream.range(0, 5).forEach(member -> cluster.firewall().delay(member, leader, LAG));
+            Future<List<Member>> removal =
+                    CompletableFuture.supplyAsync(() -> admin(cluster, via).remove(id));
+            CompletableFuture.runAsync(
+                            cluster.member(leader)::kill,
+                            CompletableFuture.delayedExecutor(
+                                    random.nextLong(7 * LAG.toMillis()), TimeUnit.MILLISECONDS))
+                    .join();
+            assertThat(removal.get()).hasSize(4);
+            cluster.member(target).kill();
+            // Two of the five are gone. Three are a majority of the four that remain, and may remove the dead leader.
+            long dead = removal.get().stream()
+                    .filter(member -> member.getName().equals("m" + leader))
+                    .findFirst()
+                    .orElseThrow()
+                    .getID();
+            assertThat(admin(cluster, via).remove(dead)).hasSize(3);
+            cluster.member((leader + 3) % 5).kill();
+            assertWritable(cluster.member(via));
+        }
+    }
+
+    @Test
+    void one_grows_to_three_and_each_new_voter_counts_once_it_is_ready() throws StartFailure {
+        try (LocalCluster cluster = LocalCluster.start(settings(1))) {
+            for (int i = 0; i < 2; i++) {
+                ClusterSettings.Place place = ClusterSettings.Place.free();
+                admin(cluster, i).add(place.peerUrl(), false);
+                assertThat(admin(cluster, 0).list()).hasSize(i + 2);
+                cluster.join(place);
+            }
+            cluster.member(cluster.leader()).kill();
+            assertWritable(cluster.member(cluster.leader()));
+        }
+    }
+
+    @Test
+    void a_ready_learner_can_be_promoted_and_serves_at_once_though_it_lags() throws StartFailure {
+        try (LocalCluster cluster = LocalCluster.start(settings(3))) {
+            int leader = cluster.leader();
+            int via = (leader + 1) % 3;
+            ClusterSettings.Place place = ClusterSettings.Place.free();
+            long id = admin(cluster, via).add(place.peerUrl(), true);
+            LocalMember learner = cluster.join(place);
+            cluster.firewall().delay(leader, learner.number(), LAG);
+
+            List<Member> members = admin(cluster, via).promote(id);
+
+            assertThat(new AdminClient(learner).status().getIsLearner()).isFalse();
+            assertThat(new AdminClient(learner).list()).isEqualTo(members);
+            assertWritable(learner);
+            List<Member> updated = admin(cluster, via).update(admin(cluster, via).id(), "http://127.0.0.1:1");
+            assertThat(new AdminClient(learner).list()).isEqualTo(updated);
+        }
+    }
+
+    @Test
+    void a_learner_that_is_down_is_not_promoted_and_campaigns_once_it_is() throws StartFailure {
+        try (LocalCluster cluster = LocalCluster.start(settings(2))) {
+            ClusterSettings.Place place = ClusterSettings.Place.free();
+            long id = admin(cluster, 0).add(place.peerUrl(), true);
+            LocalMember learner = cluster.join(place);
+            learner.kill();
+            assertThatThrownBy(() -> admin(cluster, 0).promote(id)).hasMessageContaining("in sync with leader");
+            learner.start();
+            admin(cluster, 0).promote(id);
+
+            int leader = cluster.leader();
+            cluster.firewall().cut(leader, 1 - leader);
+            assertWritable(cluster.member(leader));
+            cluster.firewall().isolate(leader);
+            // The other voter lacks the last write and cannot win.
+            assertThat(cluster.leader(leader)).isEqualTo(learner.number());
+        }
+    }
+
+    /** Frequent snapshots: the new member gets one, and the leader would truncate its log meanwhile. */
+    @Test
+    void a_member_is_replaced_at_the_same_address_under_load() throws Exception {
+        Random random = seeded();
+        try (LocalCluster cluster = LocalCluster.start(settings(3).with("snapshot-count", "20"));
+                ExecutorService threads = Executors.newCachedThreadPool()) {
+            for (int round = 0; round < Integer.getInteger("nightjar.rounds", 2); round++) {
+                long t0 = System.nanoTime();
+                int target = random.nextInt(3);
+                LocalMember other = cluster.member((target + 1) % 3);
+                AtomicBoolean done = new AtomicBoolean();
+                List<Future<?>> writers = IntStream.range(0, 4)
+                        .<Future<?>>mapToObj(_ -> threads.submit(() -> writeUntil(done, other)))
+                        .toList();
+                try {
+                    int via = random.nextInt(3);
+                    System.out.println("ROUND target " + target + " via " + via + " leader " + cluster.leader());
+                    admin(cluster, via).remove(admin(cluster, target).id());
+                    cluster.member(target).wipe();
+                    new AdminClient(other).add(cluster.member(target).peerUrl(), false);
+                    cluster.rejoin(target);
+                    assertWritable(cluster.member(target));
+                    System.out.println("ROUND took " + (System.nanoTime() - t0) / 1000000);
+                } finally {
+                    done.set(true);
+                }
+                for (Future<?> writer : writers) {
+                    writer.get();
+                }
+            }
+        }
+    }
+
+    private static void writeUntil(AtomicBoolean done, LocalMember member) {
+        try (TextClient client = new TextClient(member)) {
+            while (!done.get()) {
+                client.put("load", "x".repeat(1000));
+            }
+        }
+    }
+}
