@@ -149,7 +149,8 @@ final class MembershipRequests {
                         : new Result.Failed(ApiError.STOPPED);
             }
         } while (awaitRetry(deadline));
-        return expired();
+        boolean leaderless = !closed && !change.repeated() && consensus.status().leader() == null;
+        return change.promote() && leaderless ? new Result.Failed(ApiError.NO_LEADER) : expired();
     }
 
     /** Results are those of {@link MembershipKeeper#change}. */

@@ -157,11 +157,20 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
             return LogLevel.PANIC;
         }
         return switch (event.getLevel().toInt()) {
-            case Level.ERROR_INT -> LogLevel.ERROR;
+            case Level.ERROR_INT -> isEarlyStepDown(event) ? LogLevel.WARN : LogLevel.ERROR;
             case Level.WARN_INT -> LogLevel.WARN;
             case Level.INFO_INT -> LogLevel.INFO;
             default -> LogLevel.DEBUG;
         };
+    }
+
+    /**
+     * JRaft logs an error when a leader steps down before its first entry, a configuration, is committed. That happens
+     * when two elections overlap or all members stop at once, and loses nothing. Any other status remains an error.
+     */
+    private static boolean isEarlyStepDown(ILoggingEvent event) {
+        return "Fail to run ConfigurationChangeDone, status: Status[EPERM<1008>: Leader stepped down]."
+                .equals(event.getFormattedMessage());
     }
 
     /** {@code a.b.server.node.Proposals} becomes {@code node/Proposals.java:0}. */

@@ -156,6 +156,19 @@ class LoggingTest {
     }
 
     @Test
+    void a_leader_that_steps_down_before_its_first_commit_is_a_warning_and_other_failures_are_errors()
+            throws IOException {
+        logger(LogLevel.INFO, LogFormat.JSON);
+        Logger jraft = context.getLogger("com.alipay.sofa.jraft.core.NodeImpl");
+
+        jraft.error("Fail to run ConfigurationChangeDone, status: {}.", "Status[EPERM<1008>: Leader stepped down]");
+        jraft.error("Fail to run ConfigurationChangeDone, status: {}.", "Status[EINTERNAL<1004>: Fail to append task.]");
+
+        assertThat(lines().get(0)).startsWith("{\"level\":\"warn\"");
+        assertThat(lines().get(1)).startsWith("{\"level\":\"error\"");
+    }
+
+    @Test
     void a_console_line_has_tabs_between_its_parts() throws IOException {
         Logger log = logger(LogLevel.INFO, LogFormat.CONSOLE);
 

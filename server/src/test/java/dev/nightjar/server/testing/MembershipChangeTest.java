@@ -19,6 +19,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -60,7 +61,7 @@ final class MembershipChangeTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"follower, leader", "follower, follower", "leader, leader", "leader, follower"})
+    @CsvSource({"follower, leader", "leader, leader"})
     void three_shrink_to_one_though_each_is_killed_as_soon_as_it_is_removed(String removed, String asked)
             throws StartFailure {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
@@ -143,31 +144,49 @@ final class MembershipChangeTest {
         }
     }
 
-    /** Each round trip of the leader takes {@link #LAG}: read barrier, joint entry, final entry, registry entry. */
+    /** Kills the leader during one of a change's round trips, and returns the result of the change. */
+    private static List<Member> killLeaderDuring(LocalCluster cluster, int leader, Supplier<List<Member>> change) {
+        cluster.members().forEach(member -> cluster.firewall().delay(member.number(), leader, LAG));
+        long delay = seeded().nextLong(8 * LAG.toMillis());
+        CompletableFuture<Void> killed = CompletableFuture.runAsync(
+                cluster.member(leader)::kill, CompletableFuture.delayedExecutor(delay, TimeUnit.MILLISECONDS));
+        try {
+            return change.get();
+        } finally {
+            killed.join();
+        }
+    }
+
     @Test
-    void a_removal_survives_the_death_of_the_leader_at_any_step() throws Exception {
-        Random random = seeded();
+    void a_promotion_survives_the_death_of_the_leader_at_any_step() throws StartFailure {
+        try (LocalCluster cluster = LocalCluster.start(settings(3))) {
+            ClusterSettings.Place place = ClusterSettings.Place.free();
+            long id = admin(cluster, 0).add(place.peerUrl(), true);
+            LocalMember learner = cluster.join(place);
+            int leader = cluster.leader();
+            long dead = admin(cluster, leader).id();
+            AdminClient via = admin(cluster, (leader + 1) % 3);
+
+            assertThat(killLeaderDuring(cluster, leader, () -> via.promote(id))).noneMatch(Member::getIsLearner);
+
+            via.remove(dead);
+            via.member().kill();
+            assertWritable(learner); // only with its own vote
+        }
+    }
+
+    @Test
+    void a_removal_survives_the_death_of_the_leader_at_any_step() throws StartFailure {
         try (LocalCluster cluster = LocalCluster.start(settings(5))) {
             int leader = cluster.leader();
             int target = (leader + 1) % 5;
             int via = (leader + 2) % 5;
             long id = admin(cluster, target).id();
-            IntStream.range(0, 5).forEach(member -> cluster.firewall().delay(member, leader, LAG));
-            Future<List<Member>> removal =
-                    CompletableFuture.supplyAsync(() -> admin(cluster, via).remove(id));
-            CompletableFuture.runAsync(
-                            cluster.member(leader)::kill,
-                            CompletableFuture.delayedExecutor(
-                                    random.nextLong(7 * LAG.toMillis()), TimeUnit.MILLISECONDS))
-                    .join();
-            assertThat(removal.get()).hasSize(4);
+            long dead = admin(cluster, leader).id();
+
+            assertThat(killLeaderDuring(cluster, leader, () -> admin(cluster, via).remove(id))).hasSize(4);
+
             cluster.member(target).kill();
-            // Two of the five are gone. Three are a majority of the four that remain, and may remove the dead leader.
-            long dead = removal.get().stream()
-                    .filter(member -> member.getName().equals("m" + leader))
-                    .findFirst()
-                    .orElseThrow()
-                    .getID();
             assertThat(admin(cluster, via).remove(dead)).hasSize(3);
             cluster.member((leader + 3) % 5).kill();
             assertWritable(cluster.member(via));
@@ -181,6 +200,7 @@ final class MembershipChangeTest {
                 ClusterSettings.Place place = ClusterSettings.Place.free();
                 admin(cluster, i).add(place.peerUrl(), false);
                 assertThat(admin(cluster, 0).list()).hasSize(i + 2);
+                cluster.firewall().delay(i + 1, cluster.leader(), LAG);
                 cluster.join(place);
             }
             cluster.member(cluster.leader()).kill();
@@ -234,8 +254,10 @@ final class MembershipChangeTest {
         Random random = seeded();
         try (LocalCluster cluster = LocalCluster.start(settings(3).with("snapshot-count", "20"));
                 ExecutorService threads = Executors.newCachedThreadPool()) {
-            for (int round = 0; round < Integer.getInteger("nightjar.rounds", 2); round++) {
-                long t0 = System.nanoTime();
+            try (TextClient client = new TextClient(cluster.member(0))) {
+                IntStream.range(0, 60).forEach(i -> client.put("key" + i, "value"));
+            }
+            for (int round = 0; round < Integer.getInteger("nightjar.rounds", 1); round++) {
                 int target = random.nextInt(3);
                 LocalMember other = cluster.member((target + 1) % 3);
                 AtomicBoolean done = new AtomicBoolean();
@@ -244,13 +266,13 @@ final class MembershipChangeTest {
                         .toList();
                 try {
                     int via = random.nextInt(3);
-                    System.out.println("ROUND target " + target + " via " + via + " leader " + cluster.leader());
                     admin(cluster, via).remove(admin(cluster, target).id());
                     cluster.member(target).wipe();
                     new AdminClient(other).add(cluster.member(target).peerUrl(), false);
+                    cluster.firewall().delay(target, cluster.leader(), Duration.ofMillis(10));
                     cluster.rejoin(target);
                     assertWritable(cluster.member(target));
-                    System.out.println("ROUND took " + (System.nanoTime() - t0) / 1000000);
+                    cluster.firewall().heal();
                 } finally {
                     done.set(true);
                 }

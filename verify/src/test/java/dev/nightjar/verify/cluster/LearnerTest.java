@@ -45,8 +45,10 @@ final class LearnerTest {
 
     private final Path directory;
     private final Cluster cluster;
+    private final boolean isNightjar;
 
     LearnerTest(ServerKind kind) throws IOException {
+        isNightjar = kind.isNightjar();
         directory = FreshServer.newDirectory();
         cluster = Cluster.start(kind, directory, 1);
     }
@@ -86,7 +88,12 @@ final class LearnerTest {
             assertThat(renewals.end().getDescription()).isEqualTo(REFUSAL);
         }
         Await.until("its promotion", PATIENCE, () -> isPromoted(id));
-        Await.until("its service", PATIENCE, () -> serves(api));
+        if (isNightjar) {
+            assertThat(api.kv().range(KEY).getCount()).isOne();
+            assertThat(api.grant(60)).isNotZero();
+        } else {
+            Await.until("its service", PATIENCE, () -> serves(api));
+        }
     }
 
     private boolean isPromoted(long id) {
@@ -100,7 +107,7 @@ final class LearnerTest {
         }
     }
 
-    /** It may be the last to learn what it is. */
+    /** On etcd it may be the last to learn what it is. */
     private static boolean serves(ApiClient api) {
         try {
             return api.kv().range(KEY).getCount() == 1;
