@@ -252,10 +252,10 @@ final class MembershipChangeTest {
     @Test
     void a_member_is_replaced_at_the_same_address_under_load() throws Exception {
         Random random = seeded();
-        try (LocalCluster cluster = LocalCluster.start(settings(3).with("snapshot-count", "20"));
+        try (LocalCluster cluster = LocalCluster.start(settings(3).with("snapshot-count", "3"));
                 ExecutorService threads = Executors.newCachedThreadPool()) {
             try (TextClient client = new TextClient(cluster.member(0))) {
-                IntStream.range(0, 60).forEach(i -> client.put("key" + i, "value"));
+                IntStream.range(0, 20).forEach(i -> client.put("key" + i, "value"));
             }
             for (int round = 0; round < Integer.getInteger("nightjar.rounds", 1); round++) {
                 int target = random.nextInt(3);
@@ -269,7 +269,7 @@ final class MembershipChangeTest {
                     admin(cluster, via).remove(admin(cluster, target).id());
                     cluster.member(target).wipe();
                     new AdminClient(other).add(cluster.member(target).peerUrl(), false);
-                    cluster.firewall().delay(target, cluster.leader(), Duration.ofMillis(10));
+                    cluster.firewall().delay(target, cluster.leader(), Duration.ofMillis(30));
                     cluster.rejoin(target);
                     assertWritable(cluster.member(target));
                     cluster.firewall().heal();
