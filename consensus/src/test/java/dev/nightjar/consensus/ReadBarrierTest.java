@@ -22,10 +22,12 @@ class ReadBarrierTest {
     Path directory;
 
     private static List<MemberId> followers(TestCluster cluster, MemberId leader) {
-        List<MemberId> followers =
-                cluster.members().stream().filter(member -> !member.equals(leader)).toList();
+        List<MemberId> followers = cluster.members().stream()
+                .filter(member -> !member.equals(leader))
+                .toList();
         cluster.changes.awaitThat(() -> followers.stream()
-                .allMatch(member -> leader.equals(cluster.consensus(member).status().leader())));
+                .allMatch(member ->
+                        leader.equals(cluster.consensus(member).status().leader())));
         return followers;
     }
 

@@ -48,7 +48,13 @@ final class ReadBarriers {
 
     private @Nullable CompletableFuture<Long> waiting;
 
-    ReadBarriers(NodeImpl node, StateMachineDriver driver, MembersView members, Executor executor, BooleanSupplier stopped, Duration limit) {
+    ReadBarriers(
+            NodeImpl node,
+            StateMachineDriver driver,
+            MembersView members,
+            Executor executor,
+            BooleanSupplier stopped,
+            Duration limit) {
         this.node = node;
         this.driver = driver;
         this.members = members;

@@ -22,7 +22,7 @@ record Followers(Consensus consensus, MemberRegistry registry, PeerNetwork netwo
         return status.leading()
                 && status.snapshotIndex() > 0
                 && registry.all().stream() // unlike the Raft configuration, it includes a voter that is catching up
-.map(member -> new MemberId(member.getID()))
+                        .map(member -> new MemberId(member.getID()))
                         .filter(member -> !member.equals(status.leader()) && network.connectedSinceNanos(member) != 0)
                         .anyMatch(member -> consensus.membership().logEnd(member) <= status.snapshotIndex());
     }

@@ -167,7 +167,9 @@ final class MembershipKeeper {
         }
         long term = consensus.status().term();
         apply(new Step(Kind.REMOVE, member));
-        return recorded ? alreadyMade(change, ApiError.MEMBER_NOT_FOUND) : record(MemberChange.Kind.REMOVE, member, term);
+        return recorded
+                ? alreadyMade(change, ApiError.MEMBER_NOT_FOUND)
+                : record(MemberChange.Kind.REMOVE, member, term);
     }
 
     /** JRaft cannot abandon a change: without a majority of the remaining voters, nothing is committed any more. */

@@ -109,7 +109,9 @@ final class MembershipRequests {
         }
         return CompletableFuture.supplyAsync(
                         () -> run(change),
-                        task -> Thread.ofVirtual().name("nightjar-member-change").start(task))
+                        task -> Thread.ofVirtual()
+                                .name("nightjar-member-change")
+                                .start(task))
                 .whenComplete((_, _) -> capacity.release());
     }
 
@@ -178,9 +180,7 @@ final class MembershipRequests {
     }
 
     private static Result failed(@Nullable Throwable failure) {
-        return reasonOf(failure) == PeerException.Reason.UNREACHABLE
-                ? RETRY
-                : UNKNOWN_OUTCOME;
+        return reasonOf(failure) == PeerException.Reason.UNREACHABLE ? RETRY : UNKNOWN_OUTCOME;
     }
 
     private static PeerException.@Nullable Reason reasonOf(@Nullable Throwable failure) {

@@ -28,7 +28,13 @@ import org.jspecify.annotations.Nullable;
  * @param repeated barriers that failed, after which their reads tried again
  * @param capacity limits waiting reads, because those of cancelled calls no longer count against the request budget
  */
-record ReadBarrier(Consensus consensus, BooleanSupplier stopped, Duration timeout, LongAdder late, LongAdder repeated, Semaphore capacity) {
+record ReadBarrier(
+        Consensus consensus,
+        BooleanSupplier stopped,
+        Duration timeout,
+        LongAdder late,
+        LongAdder repeated,
+        Semaphore capacity) {
     /** Between two tries: far shorter than an election. */
     private static final long PAUSE_MILLIS = 50;
 

@@ -162,7 +162,8 @@ class LoggingTest {
         Logger jraft = context.getLogger("com.alipay.sofa.jraft.core.NodeImpl");
 
         jraft.error("Fail to run ConfigurationChangeDone, status: {}.", "Status[EPERM<1008>: Leader stepped down]");
-        jraft.error("Fail to run ConfigurationChangeDone, status: {}.", "Status[EINTERNAL<1004>: Fail to append task.]");
+        jraft.error(
+                "Fail to run ConfigurationChangeDone, status: {}.", "Status[EINTERNAL<1004>: Fail to append task.]");
 
         assertThat(lines().get(0)).startsWith("{\"level\":\"warn\"");
         assertThat(lines().get(1)).startsWith("{\"level\":\"error\"");

@@ -12,6 +12,7 @@ import dev.nightjar.server.StartFailure;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -26,11 +27,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A membership change that was acknowledged has taken effect. */
 @Tag("full")
 @Timeout(180)
 final class MembershipChangeTest {
+    private static final Logger LOG = LoggerFactory.getLogger(MembershipChangeTest.class);
     private static final Duration LAG = Duration.ofMillis(100);
 
     /** Without the strict check, which refuses changes during a cluster's first five seconds. */
@@ -51,7 +55,7 @@ final class MembershipChangeTest {
 
     private static Random seeded() {
         long seed = Long.getLong("nightjar.seed", System.nanoTime());
-        System.out.println("seed " + seed);
+        LOG.info("seed {}", seed);
         return new Random(seed);
     }
 
@@ -123,7 +127,7 @@ final class MembershipChangeTest {
                                     threads)
                             .handle((_, failure) -> failure == null
                                     ? "removed"
-                                    : failure.getCause().getMessage()))
+                                    : Objects.requireNonNull(failure.getCause()).getMessage()))
                     .toList();
             List<String> texts = outcomes.stream().map(CompletableFuture::join).toList();
             String refusal = "UNKNOWN: etcdserver: re-configuration failed due to not enough started members";
@@ -184,7 +188,9 @@ final class MembershipChangeTest {
             long id = admin(cluster, target).id();
             long dead = admin(cluster, leader).id();
 
-            assertThat(killLeaderDuring(cluster, leader, () -> admin(cluster, via).remove(id))).hasSize(4);
+            assertThat(killLeaderDuring(
+                            cluster, leader, () -> admin(cluster, via).remove(id)))
+                    .hasSize(4);
 
             cluster.member(target).kill();
             assertThat(admin(cluster, via).remove(dead)).hasSize(3);
@@ -223,7 +229,8 @@ final class MembershipChangeTest {
             assertThat(new AdminClient(learner).status().getIsLearner()).isFalse();
             assertThat(new AdminClient(learner).list()).isEqualTo(members);
             assertWritable(learner);
-            List<Member> updated = admin(cluster, via).update(admin(cluster, via).id(), "http://127.0.0.1:1");
+            List<Member> updated =
+                    admin(cluster, via).update(admin(cluster, via).id(), "http://127.0.0.1:1");
             assertThat(new AdminClient(learner).list()).isEqualTo(updated);
         }
     }
@@ -248,7 +255,7 @@ final class MembershipChangeTest {
         }
     }
 
-    /** Frequent snapshots: the new member gets one, and the leader would truncate its log meanwhile. */
+    /** Copying a snapshot takes longer than the interval between snapshots: the leader must keep its log meanwhile. */
     @Test
     void a_member_is_replaced_at_the_same_address_under_load() throws Exception {
         Random random = seeded();
@@ -257,28 +264,24 @@ final class MembershipChangeTest {
             try (TextClient client = new TextClient(cluster.member(0))) {
                 IntStream.range(0, 20).forEach(i -> client.put("key" + i, "value"));
             }
-            for (int round = 0; round < Integer.getInteger("nightjar.rounds", 1); round++) {
-                int target = random.nextInt(3);
-                LocalMember other = cluster.member((target + 1) % 3);
-                AtomicBoolean done = new AtomicBoolean();
-                List<Future<?>> writers = IntStream.range(0, 4)
-                        .<Future<?>>mapToObj(_ -> threads.submit(() -> writeUntil(done, other)))
-                        .toList();
-                try {
-                    int via = random.nextInt(3);
-                    admin(cluster, via).remove(admin(cluster, target).id());
-                    cluster.member(target).wipe();
-                    new AdminClient(other).add(cluster.member(target).peerUrl(), false);
-                    cluster.firewall().delay(target, cluster.leader(), Duration.ofMillis(30));
-                    cluster.rejoin(target);
-                    assertWritable(cluster.member(target));
-                    cluster.firewall().heal();
-                } finally {
-                    done.set(true);
-                }
-                for (Future<?> writer : writers) {
-                    writer.get();
-                }
+            int target = random.nextInt(3);
+            LocalMember other = cluster.member((target + 1) % 3);
+            AtomicBoolean done = new AtomicBoolean();
+            List<Future<?>> writers = IntStream.range(0, 4)
+                    .<Future<?>>mapToObj(_ -> threads.submit(() -> writeUntil(done, other)))
+                    .toList();
+            try {
+                admin(cluster, random.nextInt(3)).remove(admin(cluster, target).id());
+                cluster.member(target).wipe();
+                new AdminClient(other).add(cluster.member(target).peerUrl(), false);
+                cluster.firewall().delay(target, cluster.leader(), Duration.ofMillis(30));
+                cluster.rejoin(target);
+                assertWritable(cluster.member(target));
+            } finally {
+                done.set(true);
+            }
+            for (Future<?> writer : writers) {
+                writer.get();
             }
         }
     }

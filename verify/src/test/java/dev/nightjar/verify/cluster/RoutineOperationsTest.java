@@ -53,14 +53,17 @@ final class RoutineOperationsTest {
 
             var _ = cluster.api(cluster.leader())
                     .maintenance()
-                    .moveLeader(MoveLeaderRequest.newBuilder().setTargetID(added).build());
+                    .moveLeader(
+                            MoveLeaderRequest.newBuilder().setTargetID(added).build());
             remove(cluster, first, joined);
             cluster.server(joined).kill();
             remove(cluster, leader, leader);
             assertThat(cluster.server(leader).terminate()).isIn(0, 143);
             assertThat(cluster.api(first).put("key", "two members")).isPositive();
 
-            IntStream.of(first, second).parallel().forEach(member -> cluster.server(member).terminate());
+            IntStream.of(first, second)
+                    .parallel()
+                    .forEach(member -> cluster.server(member).terminate());
             assertThat(IntStream.range(0, cluster.size())
                             .mapToObj(cluster::server)
                             .flatMap(server -> server.output().lines().stream()))
