@@ -39,7 +39,7 @@ final class NodeParts {
     final ProposalBatcher batcher;
     final ReadBarrier readBarrier;
     final PeerQueries queries;
-    final LearnerReadiness readiness;
+    final MembershipRequests membership;
     final OperationCounts counts;
     final AnswerBudget answers;
     final StoreQuota quota;
@@ -83,10 +83,8 @@ final class NodeParts {
         this.batcher = new ProposalBatcher(
                 own, router::propose, System::nanoTime, this::rejectsQueued, ProposalBatcher.bytesFor(heapBytes));
         this.leaseKeeper = new LeaseKeeper(registries.lessor(), System::nanoTime, batcher::submit, threads.ticker());
-        this.readBarrier = new ReadBarrier(consensus, settings.requestTimeout());
+        this.readBarrier = new ReadBarrier(consensus, stopped::isDone, settings.requestTimeout());
         this.queries = new PeerQueries(network);
-        this.readiness = new LearnerReadiness(consensus, queries, settings.requestTimeout());
-        queries.serve(PeerQueries.Topic.LEARNER, readiness::answer);
         MemberId self = files.identity().memberId();
         this.watchdog = new Watchdog(
                 self,
@@ -99,6 +97,14 @@ final class NodeParts {
                 (_, _) -> CompletableFuture.completedFuture(watchdog.state().encode()));
         this.spaceAlarm = new SpaceAlarm(
                 self, registries.alarms(), readBarrier, batcher::submit, store::sizeBytes, settings.quotaBytes());
+        this.membership = new MembershipRequests(
+                self,
+                consensus,
+                registries.members(),
+                network,
+                queries,
+                batcher::submit,
+                settings);
         this.quota = new StoreQuota(
                 settings.quotaBytes(), store::sizeBytes, files.reserve(), watchdog::isClusterOutOfSpace, spaceAlarm);
     }

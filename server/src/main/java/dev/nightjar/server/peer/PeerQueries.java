@@ -22,7 +22,7 @@ public final class PeerQueries {
 
     /** What a question is about. */
     public enum Topic {
-        /** Whether a learner has nearly all of the log. */
+        /** Whether a learner has nearly all of the log; sent only by older versions. */
         LEARNER(1),
         /** The hash of the history, to be computed. */
         HASH(2),
@@ -30,6 +30,10 @@ public final class PeerQueries {
         COMPACTION_HASH(3),
         /** The version of the program. */
         VERSION(4),
+        /** A removal or promotion, for the leader to carry out. */
+        VOTER_CHANGE(7),
+        /** Whether the member has applied everything that was committed before the query. */
+        READ_BARRIER(8),
         /** Whether the disk is slow or full. */
         HEALTH(9);
 
