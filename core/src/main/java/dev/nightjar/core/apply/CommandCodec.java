@@ -8,6 +8,7 @@ import dev.nightjar.core.auth.Caller;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.function.ObjIntConsumer;
 
 /**
  * The form of one log entry: a batch of commands.
@@ -104,6 +105,19 @@ public final class CommandCodec {
             caller = new Caller(new String(takeBytes(in), StandardCharsets.UTF_8), authRevision);
         }
         return new Command(type, caller, takeBytes(in));
+    }
+
+    /** Moves past the next command without copying it, and passes on its type and the position of its body. */
+    static void skipCommand(ByteBuffer in, ObjIntConsumer<CommandType> body) {
+        int first = in.get() & 0xff;
+        if ((first & HAS_CALLER) != 0) {
+            in.position(in.position() + Long.BYTES);
+            int nameLength = takeLength(in);
+            in.position(in.position() + nameLength);
+        }
+        int length = takeLength(in);
+        body.accept(CommandType.of(first & ~HAS_CALLER), in.position());
+        in.position(in.position() + length);
     }
 
     private static byte[] takeBytes(ByteBuffer in) {

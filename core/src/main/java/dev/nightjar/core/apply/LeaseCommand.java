@@ -12,8 +12,8 @@ import java.nio.ByteBuffer;
  *
  * @param id the lease, 0 for a command that is about the time alone
  * @param ttlSeconds what a renewal gives; only for a new lease
- * @param millis time on the lease clock: the leader's now, {@link Lessor#NO_TIME} from others; of a lease to be ended
- *     that of its last renewal in the log, so that another one with its id stays
+ * @param millis {@link Lessor#NO_TIME} until the leader stamps the command, see {@link LeaseTimestamps}; in an expiry, the
+ *     recorded timestamp that the lease must still have
  */
 public record LeaseCommand(long id, long ttlSeconds, long millis) {
 

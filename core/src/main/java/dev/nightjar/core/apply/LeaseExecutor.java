@@ -41,15 +41,16 @@ final class LeaseExecutor {
         return end(lease != null && lease.recordedMillis() == command.millis() ? lease : null);
     }
 
-    /** Those that are gone stay so; whoever renewed them has to look. */
     Result renew(LeaseRenewals renewals) {
-        for (long id : renewals.leases()) {
-            Lease lease = lessor.find(id);
+        long[] ttlSeconds = new long[renewals.leases().length];
+        for (int i = 0; i < ttlSeconds.length; i++) {
+            Lease lease = lessor.find(renewals.leases()[i]);
             if (lease != null) {
                 lessor.recorded(lease, renewals.millis());
+                ttlSeconds[i] = lease.ttlSeconds();
             }
         }
-        return leased(0);
+        return new Result.Renewed(ttlSeconds);
     }
 
     Result clock(LeaseCommand command) {

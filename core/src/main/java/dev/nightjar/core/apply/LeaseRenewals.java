@@ -18,7 +18,7 @@ import java.util.Arrays;
  * With one lease that is a {@link LeaseCommand}.
  *
  * @param leases one or more
- * @param millis time on the lease clock, not before any of the renewals; {@link Lessor#NO_TIME} unless the member leads
+ * @param millis {@link Lessor#NO_TIME} until the leader stamps the command, see {@link LeaseTimestamps}
  */
 public record LeaseRenewals(long[] leases, long millis) {
 

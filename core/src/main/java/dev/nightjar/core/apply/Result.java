@@ -106,6 +106,13 @@ public sealed interface Result {
     record Leased(long revision, long ttlSeconds) implements Result {}
 
     /**
+     * Renewals were recorded.
+     *
+     * @param ttlSeconds the TTL of each lease, in the order of the command; 0 for a lease that did not exist
+     */
+    record Renewed(long[] ttlSeconds) implements Result {}
+
+    /**
      * A downgrade was begun or taken back.
      *
      * @param revision the store's revision

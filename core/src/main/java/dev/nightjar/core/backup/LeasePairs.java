@@ -25,16 +25,13 @@ final class LeasePairs {
     private final long[] remainingSeconds;
 
     /** @param leases taken over */
-    LeasePairs(Lease[] leases, Lessor lessor, long nanoTime) {
+    LeasePairs(Lease[] leases, Lessor lessor) {
         this.leases = leases;
         this.remainingSeconds = new long[leases.length];
         Arrays.sort(leases, (a, b) -> Long.compareUnsigned(a.id(), b.id()));
-        long now = lessor.millis(nanoTime);
         for (int i = 0; i < leases.length; i++) {
             Lease lease = leases[i];
-            // On a member that does not lead only what the log says counts.
-            long logged = lease.recordedMillis() + 1000 * lease.ttlSeconds() - now;
-            long left = Math.max(logged, lessor.remainingMillis(lease, nanoTime));
+            long left = lessor.remainingMillis(lease);
             remainingSeconds[i] = Math.clamp(Math.ceilDiv(left, 1000), 1, Math.max(1, lease.ttlSeconds()));
         }
     }

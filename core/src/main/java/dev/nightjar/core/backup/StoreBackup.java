@@ -50,12 +50,8 @@ public final class StoreBackup implements AutoCloseable {
             Set<Long> removedMembers,
             String version) {}
 
-    /**
-     * Takes one of the published state; to be closed. Not on the apply thread, which waits for the beginning of it.
-     *
-     * @param nanoTime for what is left of leases
-     */
-    public static StoreBackup take(MvccStore store, Registries registries, long nanoTime) {
+    /** Takes one of the published state; to be closed. Not on the apply thread, which waits for the beginning of it. */
+    public static StoreBackup take(MvccStore store, Registries registries) {
         Moment moment = store.betweenBatches(() -> new Moment(
                 PinnedHistory.of(store),
                 registries.lessor().all().toArray(Lease[]::new),
@@ -66,7 +62,7 @@ public final class StoreBackup implements AutoCloseable {
                 registries.members().all(),
                 registries.members().removed().keySet(),
                 registries.version().full()));
-        LeasePairs leases = new LeasePairs(moment.leases, registries.lessor(), nanoTime);
+        LeasePairs leases = new LeasePairs(moment.leases, registries.lessor());
         return new StoreBackup(moment.history, new DatabaseImage(buckets(moment, leases)), moment.version);
     }
 

@@ -79,8 +79,20 @@ final class ExpiryWheel {
         }
     }
 
+    /** Whether a slot that comes up after the first time, and no later than the second, holds a lease. */
+    synchronized boolean hasLeasesBetween(long fromMillis, long toMillis) {
+        long last = toMillis / SLOT_MILLIS;
+        for (long slot = Math.max(fromMillis / SLOT_MILLIS, last - SLOTS) + 1; slot <= last; slot++) {
+            Lease end = slots[(int) (slot % SLOTS)];
+            if (end.next != end) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     /**
-     * Takes out leases whose time is over; nothing can renew them any more.
+     * Takes out leases whose time is over.
      *
      * @param most of them
      * @return whether it is worth while to go on at once
@@ -99,7 +111,7 @@ final class ExpiryWheel {
                     return true;
                 }
                 remove(lease);
-                if (lease.expire(nowMillis)) {
+                if (lease.isOverAt(nowMillis)) {
                     expired.add(lease);
                 } else {
                     add(lease, next + 1); // not to the slot that is being emptied

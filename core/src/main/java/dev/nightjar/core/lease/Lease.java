@@ -29,16 +29,13 @@ public final class Lease {
         }
     }
 
-    /** The deadline of a lease that is being ended, which nothing can renew any more. */
-    private static final long ENDING = Long.MIN_VALUE;
-
     private final Long id;
     private final long ttlSeconds;
 
     /** Time on the lease clock up to which a renewal is known to the log. */
     private volatile long recordedMillis;
 
-    /** Time on the lease clock at which the lease is over, unless it is renewed. Only the leader's counts. */
+    /** Lease clock time at which the lease is over; at least a TTL after {@link #recordedMillis}. Not replicated. */
     private volatile long deadline;
 
     /** Null for none, the key if it is the only one, else a sorted set of them. */
@@ -78,6 +75,7 @@ public final class Lease {
     }
 
     void record(long millis) {
+        extendFrom(millis); // first, so that a thread that reads the new timestamp also reads its deadline
         recordedMillis = millis;
     }
 
@@ -88,40 +86,18 @@ public final class Lease {
         deadline = recordedMillis + unrecordedMillis + 1000 * ttlSeconds;
     }
 
-    /** It lasts that much longer at least than the log gives it, unless it is being ended. */
-    void prolong(long moreMillis) {
-        long until = recordedMillis + moreMillis + 1000 * ttlSeconds;
+    /** Moves the deadline to a TTL after the given time, unless it is later already. */
+    void extendFrom(long millis) {
+        long extended = millis + 1000 * ttlSeconds;
         long before = deadline;
-        while (before != ENDING && before < until && !DEADLINE.compareAndSet(this, before, until)) {
+        while (before < extended && !DEADLINE.compareAndSet(this, before, extended)) {
             before = deadline;
         }
     }
 
-    /** Gives the whole time again; false if it is over already. */
-    boolean renew(long nowMillis) {
-        long renewed = nowMillis + 1000 * ttlSeconds;
-        long before = deadline;
-        while (before > nowMillis) {
-            if (before >= renewed || DEADLINE.compareAndSet(this, before, renewed)) {
-                return true;
-            }
-            before = deadline;
-        }
-        return false;
-    }
-
-    /** Ends the time for good if it is over. */
-    boolean expire(long nowMillis) {
-        long before = deadline;
-        return before <= nowMillis && DEADLINE.compareAndSet(this, before, ENDING);
-    }
-
-    /**
-     * It could not be ended, which is to be tried again unless the log has heard of a renewal before; false if a change
-     * of leaders has given it more time.
-     */
-    boolean expireAgain() {
-        return DEADLINE.compareAndSet(this, ENDING, recordedMillis + 1000 * ttlSeconds);
+    /** Strictly after the deadline, because clock readings are rounded down. */
+    boolean isOverAt(long millis) {
+        return deadline < millis;
     }
 
     long deadline() {

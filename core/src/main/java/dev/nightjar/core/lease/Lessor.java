@@ -8,41 +8,49 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.Row;
 import dev.nightjar.core.mvcc.RowTypes;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All leases. The apply thread changes which there are, and what is attached to them; on the leader any thread may
- * renew them and ask how long they last.
+ * All leases. The apply thread changes which there are and what is attached to them; any thread may look at them, and
+ * on the leader extend them.
  *
- * <p>Their time runs on a clock of the cluster's own, the <b>lease clock</b>: milliseconds for which some leader has
- * led and there were leases. The leader moves it by its monotonic clock and writes it into the log with each command
- * about leases, and now and then without one. So it stands still while nobody leads, no wall clock can move it, and
- * whoever leads next goes on with the time that was left.
- *
- * <p>A renewal is noted in memory and costs nothing else, unless the last one in the log is older than {@value
- * #UNRECORDED_MILLIS} ms; then its answer waits for a command. A new leader gives each lease that much more time, for
- * renewals that it cannot know of:
- *
- * <pre>
- * lease of 10 s   granted at 0    renewed at 0.4   renewed at 7    leader lost at 7.9
- *   in the log    0               –                7               → lasts until 7 + 1 + 10
- * </pre>
- *
- * <p>Other members have no clock. What they say of a lease is {@link #NO_TIME}, which counts as the newest time in the
- * log and gives the lease as much more, as that time may be so old.
+ * <p>Lease time is measured by the <b>lease clock</b>. A new leader starts it at the highest timestamp in the log and
+ * advances it by its monotonic clock. It therefore stands still while there is no leader, and no wall clock moves it.
  */
 public final class Lessor {
-    /** So long after a recorded renewal others need not be; as much too long may a lease last after a crash. */
+    /*
+     * Why a lease lives at least its TTL from when an acknowledged grant or renewal was sent. No step assumes that a
+     * thread, a disk or a message is fast.
+     *
+     * 1. Every timestamp in the log is a reading of the lease clock that the leader of the entry's term took as it
+     *    appended the entry, so after the request was sent. Timestamps never decrease along the log, and the clock never
+     *    runs faster than real time. Hence a timestamp above T + TTL was read more than a TTL after T was.
+     * 2. A grant or renewal is acknowledged once its entry is applied and has found the lease. The lease's recorded
+     *    timestamp R is then at least the entry's.
+     * 3. The leader expires a lease only after it has applied a timestamp above the deadline, which is at least R + TTL.
+     *    The expiry command names R and has no effect if a renewal ahead of it in the log has changed R. A later lease
+     *    with the same id has a higher timestamp, because all entries stamped R were applied before the decision.
+     * 4. The one exception to 2: after a read barrier, the leader acknowledges a renewal from memory while its clock is
+     *    at most R + UNRECORDED_MILLIS. No TTL is shorter than that, so by 3 no expiry that names R has been decided,
+     *    and later decisions of this leader see the extended deadline. Every other leader starts with the deadline
+     *    R + UNRECORDED_MILLIS + TTL. An expiry is appended in the term in which it was decided, or not at all.
+     */
+
+    /** How long after a recorded renewal the leader may renew from memory. At most the shortest TTL. */
     static final long UNRECORDED_MILLIS = 1000;
 
-    /** How old the clock in the log may become while there are leases. */
+    /** How often the log gets a timestamp while there are leases. Bounds what a lease gains by a change of leader. */
     static final long CLOCK_MILLIS = 500;
 
-    /** In place of a time on the lease clock, from a member that does not lead. */
+    /**
+     * The timestamp of a command that the leader has not stamped yet. Leaders of earlier versions left it in the log,
+     * where it counts as the highest timestamp so far.
+     */
     public static final long NO_TIME = -1;
 
     private static final byte[] CLOCK_ID = {};
@@ -56,20 +64,30 @@ public final class Lessor {
     /** The time in the clock's own row; leases tell of later ones. Apply thread. */
     private long storedMillis;
 
-    /** Holds null while this member does not lead. */
-    private final AtomicReference<@Nullable Lead> lead = new AtomicReference<>();
+    /** Null while this member does not lead. */
+    private volatile @Nullable LeaderClock clock;
+
+    /** The clock of the last term in which this member led. Apply thread. */
+    private @Nullable LeaderClock lastClock;
 
     /**
      * The order in which leases end, on the leader. One for good: the ticker may still be looking when leaders change.
      */
     private final ExpiryWheel wheel = new ExpiryWheel();
 
-    /** The leader's clock. */
-    private record Lead(long startNanos, long startMillis) {
-        long millis(long nanoTime) {
-            return startMillis + (nanoTime - startNanos) / 1_000_000;
+    /** The lease clock during one term. */
+    private record LeaderClock(long term, LongSupplier nanoTime, long startNanos, long startMillis) {
+        long millis() {
+            return startMillis + (nanoTime.getAsLong() - startNanos) / 1_000_000;
         }
     }
+
+    /**
+     * The leader's decision to end a lease.
+     *
+     * @param recordedMillis the lease's timestamp on which the decision rests
+     */
+    public record Expiry(Lease lease, long recordedMillis) {}
 
     /** @param leases keeps the store's rows of leases */
     public Lessor(MvccStore store, LeaseTable leases) {
@@ -118,117 +136,136 @@ public final class Lessor {
         return leases.all();
     }
 
-    /** Time on the lease clock; on a member that does not lead the newest that it has heard of. */
-    public long millis(long nanoTime) {
-        Lead current = lead.get();
-        return current == null ? loggedMillis : current.millis(nanoTime);
+    /** The lease clock; on a member that does not lead, the highest timestamp that it has applied. */
+    public long millis() {
+        LeaderClock current = clock;
+        return current == null ? loggedMillis : current.millis();
     }
 
-    /** What this member writes into the log as the time: its clock if it leads, else {@link #NO_TIME}. */
-    public long timeForLog(long nanoTime) {
-        Lead current = lead.get();
-        return current == null ? NO_TIME : current.millis(nanoTime);
+    /** The term in which this member runs the lease clock, 0 if it does not. */
+    public long leaderTerm() {
+        LeaderClock current = clock;
+        return current == null ? 0 : current.term();
+    }
+
+    /** The timestamp for an entry of the given term; {@link #NO_TIME} unless this member leads in that term. */
+    public long timestamp(long term) {
+        LeaderClock current = clock;
+        return current == null || current.term() != term ? NO_TIME : current.millis();
     }
 
     /** How long a lease still lasts by the leader's clock, or as far as the log knows; zero or less if it is over. */
-    public long remainingMillis(Lease lease, long nanoTime) {
-        return Math.max(lease.deadline(), 0) - millis(nanoTime);
+    public long remainingMillis(Lease lease) {
+        return lease.deadline() - millis();
     }
 
-    /** Gives a lease its whole time again; on a member that does not lead only the log can do that. */
-    public Renewal renew(Lease lease, long nanoTime) {
-        Lead current = lead.get();
+    /**
+     * Gives a lease its whole TTL again in the leader's memory. Does nothing on other members.
+     *
+     * @return whether the log covers this renewal already, so that it needs no entry if a read barrier came before
+     */
+    public boolean extend(Lease lease) {
+        LeaderClock current = clock;
         if (current == null) {
-            return Renewal.TO_RECORD;
+            return false;
         }
-        long now = current.millis(nanoTime);
-        if (!lease.renew(now)) {
-            return Renewal.OVER;
-        }
-        return now - lease.recordedMillis() <= UNRECORDED_MILLIS ? Renewal.DONE : Renewal.TO_RECORD;
+        long now = current.millis();
+        lease.extendFrom(now);
+        // Read after the extension: this thread may have been suspended while an expiry was decided.
+        return Math.max(now, loggedMillis) - lease.recordedMillis() <= UNRECORDED_MILLIS;
     }
 
     // ---- the leader's ticker
 
     /**
-     * Adds leases whose time is over to a list; whoever takes them has to end them.
-     *
-     * @param most size of the list at which to stop
-     * @return whether to go on at once
+     * Takes leases whose deadline is before the highest applied timestamp, so a leader that cannot commit or apply
+     * takes none. The caller has to end them, or give them back with {@link #expireAgain}.
      */
-    public boolean takeExpired(long nanoTime, int most, List<Lease> expired) {
-        Lead current = lead.get();
-        return current != null && wheel.takeExpired(current.millis(nanoTime), most, expired);
+    public List<Expiry> takeExpired(int max) {
+        long now = loggedMillis;
+        List<Lease> due = new ArrayList<>();
+        boolean more = clock != null;
+        while (more) {
+            more = wheel.takeExpired(now, max, due);
+        }
+        List<Expiry> expired = new ArrayList<>();
+        for (Lease lease : due) {
+            long recordedMillis = lease.recordedMillis(); // before the deadline is read, see Lease.record
+            if (lease.isOverAt(now) && leases.find(lease.id()) == lease) {
+                expired.add(new Expiry(lease, recordedMillis));
+            } else {
+                expireAgain(lease);
+            }
+        }
+        return expired;
     }
 
-    /** A lease that was taken could not be ended; it comes again, if it still exists. */
+    /** Gives back a lease that was taken but not ended. If it still exists, it is taken again when it is over. */
     public void expireAgain(Lease lease) {
-        if (lead.get() != null && leases.find(lease.id()) == lease && lease.expireAgain()) {
+        if (leases.find(lease.id()) == lease) {
             wheel.add(lease);
         }
     }
 
-    /** Keeps the clock where the log knows it to be while there are no leases; to be called again and again. */
-    public void rest(long nanoTime) {
-        Lead current = lead.get();
-        if (current != null && leases.all().isEmpty()) {
-            var _ = lead.compareAndSet(current, new Lead(nanoTime, loggedMillis)); // unless leaders have changed
+    /** Whether the log needs a timestamp, because its last one is old or a deadline may have passed since. */
+    public boolean isClockDue() {
+        if (clock == null || leases.all().isEmpty()) {
+            return false;
         }
-    }
-
-    /** Whether the log is to be told the time, as the last time it knows is too old. */
-    public boolean isClockDue(long nanoTime) {
-        Lead current = lead.get();
-        return current != null && !leases.all().isEmpty() && current.millis(nanoTime) - loggedMillis > CLOCK_MILLIS;
+        long logged = loggedMillis;
+        long now = millis();
+        return now - logged > CLOCK_MILLIS || wheel.hasLeasesBetween(logged, now);
     }
 
     // ---- apply thread
 
-    /** This member leads from now on: all leases go on with the time that they had left. */
-    public void lead(long nanoTime) {
+    /**
+     * This member leads from now on, and has applied all entries of earlier terms. Leases go on with the time that they
+     * had left.
+     *
+     * @param nanoTime a monotonic clock, which never affects replicated state
+     */
+    public void lead(long term, LongSupplier nanoTime) {
         wheel.restart(loggedMillis);
         for (Lease lease : leases.all()) {
             lease.restart(UNRECORDED_MILLIS);
             wheel.add(lease);
         }
-        lead.set(new Lead(nanoTime, loggedMillis));
+        // After a failed leadership transfer the term goes on, and entries with its timestamps may still be in flight.
+        if (lastClock == null || lastClock.term() != term) {
+            lastClock = new LeaderClock(term, nanoTime, nanoTime.getAsLong(), loggedMillis);
+        }
+        clock = lastClock;
     }
 
     /** This member does not lead any more. */
     public void follow() {
-        if (lead.getAndSet(null) != null) {
-            leases.all().forEach(lease -> lease.restart(0)); // also those that it was about to end
+        if (clock != null) {
+            clock = null;
+            leases.all().forEach(lease -> lease.restart(UNRECORDED_MILLIS));
         }
     }
 
-    /**
-     * Makes a lease.
-     *
-     * @param millis time on the lease clock at which it begins, or {@link #NO_TIME}
-     */
+    /** Creates a lease with the timestamp of its command. On the leader its TTL starts now, however late that is. */
     public void grant(long id, long ttlSeconds, long millis) {
         store(id, ttlSeconds, inLog(millis));
         Lease lease = Objects.requireNonNull(leases.find(id));
-        lease.prolong(unsureMillis(millis));
-        if (lead.get() != null) {
+        if (clock != null) {
+            var _ = extend(lease);
             wheel.add(lease);
         }
     }
 
-    /** Notes a renewal, which was at a time on the lease clock, or at {@link #NO_TIME}. */
+    /** Records a renewal with the timestamp of its command. On the leader the TTL starts now, however late that is. */
     public void recorded(Lease lease, long millis) {
         if (inLog(millis) > lease.recordedMillis()) {
             store(lease.id(), lease.ttlSeconds(), inLog(millis));
         }
-        lease.prolong(unsureMillis(millis));
+        var _ = extend(lease);
     }
 
     private long inLog(long millis) {
         return millis == NO_TIME ? loggedMillis : millis;
-    }
-
-    private static long unsureMillis(long millis) {
-        return millis == NO_TIME ? UNRECORDED_MILLIS : 0;
     }
 
     /** Notes the time. */

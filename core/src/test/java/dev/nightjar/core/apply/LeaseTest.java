@@ -166,11 +166,11 @@ class LeaseTest {
         state.close();
         state = new AppliedStore(directory);
         assertThat(keys(1)).containsExactly("a", "b");
-        state.lessor.lead(0);
+        state.lessor.lead(1, () -> 0);
         Lease lease = Objects.requireNonNull(state.lessor.find(1));
         assertThat(lease.ttlSeconds()).isEqualTo(10);
         // 5 of 10 seconds are over; a renewal that the log has not heard of may have come within a second.
-        assertThat(state.lessor.remainingMillis(lease, 0)).isEqualTo(6000);
+        assertThat(state.lessor.remainingMillis(lease)).isEqualTo(6000);
     }
 
     @Test
@@ -181,9 +181,9 @@ class LeaseTest {
         var _ = revoke(2);
         state.close();
         state = new AppliedStore(directory);
-        state.lessor.lead(0);
+        state.lessor.lead(1, () -> 0);
         Lease lease = Objects.requireNonNull(state.lessor.find(1));
-        assertThat(state.lessor.remainingMillis(lease, 0)).isEqualTo(4000);
+        assertThat(state.lessor.remainingMillis(lease)).isEqualTo(4000);
     }
 
     @Test
@@ -192,7 +192,7 @@ class LeaseTest {
             var _ = grant(id, 0);
         }
         var _ = revoke(2);
-        assertThat(state.apply(new LeaseRenewals(new long[] {3, 2, 1}, 700))).isEqualTo(new Result.Leased(1, 0));
+        assertThat(state.apply(new LeaseRenewals(new long[] {3, 2, 1}, 700))).isInstanceOfSatisfying(Result.Renewed.class, renewed -> assertThat(renewed.ttlSeconds()).containsExactly(10, 0, 10));
         assertThat(recorded()).isEqualTo(Map.of(1L, 700L, 3L, 700L, 4L, 0L));
     }
 

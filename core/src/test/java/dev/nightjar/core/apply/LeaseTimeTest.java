@@ -6,14 +6,14 @@ package dev.nightjar.core.apply;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
+import java.util.ArrayDeque;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
@@ -23,140 +23,205 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A leader with leases over a long time, in which it is killed now and then: no lease ends before its time, counted
- * from the last renewal that was answered, and none lasts much longer. Some clients talk to a member that follows.
+ * Simulates a leader whose log applies entries late, and which is killed, deposed or fails to hand over now and then. No
+ * lease ends within its TTL of an acknowledged request. Without stalls, none lasts much longer either.
  */
 @Tag("full")
 class LeaseTimeTest {
-    private static final int SEEDS = 100;
+    private static final int SEEDS = 30;
     private static final int STEPS = 600;
+    private static final int IDS = 20;
 
-    /** What a lease may last too long: until the next look, and after each kill for what the log had not heard of. */
+    /** What a lease may last too long: until the next step and slot of the wheel, and more for each change of leader. */
     private static final long LATE_MILLIS = 1000;
 
-    private static final long LATE_AFTER_KILL_MILLIS = 1800;
-
-    /** And for what came from a member that does not know the time. */
-    private static final long LATE_BY_OTHERS_MILLIS = 1000;
+    private static final long LATE_PER_CHANGE_MILLIS = 1800;
 
     @TempDir
     Path directory;
 
-    /** Milliseconds for which somebody has led. */
-    private long led;
-
-    /** What a monotonic clock shows; another one after each start. */
-    private long nanoTime;
-
-    private final Map<Long, Promise> promises = new HashMap<>();
-
-    /**
-     * Until when a lease was promised to last, how many kills there were before it was made, and how much longer it may
-     * last for the way on which that was said.
-     */
-    private record Promise(long until, int kills, long late) {}
-
     @Test
     void no_lease_ends_early_or_lasts_much_longer() throws IOException {
+        simulate(false);
+    }
+
+    @Test
+    void no_lease_ends_early_when_entries_are_applied_late() throws IOException {
+        simulate(true);
+    }
+
+    private void simulate(boolean stalls) throws IOException {
+        int expired = 0;
         for (long seed = 0; seed < SEEDS; seed++) {
             try {
-                run(new SplittableRandom(seed), directory.resolve("s" + seed));
+                expired += new Simulation(seed, Files.createDirectory(directory.resolve("s" + seed)), stalls).run();
             } catch (AssertionError e) {
                 throw new AssertionError("seed " + seed, e);
             }
         }
+        assertThat(expired).isGreaterThan(SEEDS * IDS);
     }
 
-    private void run(SplittableRandom random, Path path) throws IOException {
-        promises.clear();
-        led = 0;
-        int kills = 0;
-        AppliedStore state = open(random, path);
-        for (int step = 0; step < STEPS; step++) {
-            pass(random.nextInt(400));
-            switch (random.nextInt(10)) {
-                case 0, 1 -> grant(state, random, kills);
-                case 2, 3, 4, 5 -> renew(state, random);
-                case 6 -> {
-                    if (random.nextInt(10) == 0) {
-                        state.close();
-                        state = open(random, path);
-                        kills++;
+    /** Until when a lease was promised to last, and how many changes of leader came before that promise. */
+    private record Promise(long untilMillis, int changes) {}
+
+    private static final class Simulation {
+        private final SplittableRandom random;
+        private final Path path;
+        private final boolean stalls;
+        private final Map<Long, Promise> promises = new HashMap<>();
+
+        /** Entries that are appended but not applied. */
+        private final ArrayDeque<Runnable> log = new ArrayDeque<>();
+
+        private AppliedStore state;
+        private long nowMillis;
+        private long stalledUntilMillis;
+        private long term = 1;
+        private int changes;
+        private int expired;
+
+        Simulation(long seed, Path path, boolean stalls) throws IOException {
+            this.random = new SplittableRandom(seed);
+            this.path = path;
+            this.stalls = stalls;
+            this.state = new AppliedStore(path);
+        }
+
+        int run() throws IOException {
+            lead();
+            for (int step = 0; step < STEPS; step++) {
+                nowMillis += random.nextInt(400);
+                long id = 1 + random.nextLong(IDS);
+                switch (random.nextInt(10)) {
+                    case 0, 1 -> grant(id);
+                    case 2, 3, 4 -> renew(id);
+                    case 5 -> { // a second renewal soon after, which may come from memory
+                        renew(id);
+                        apply();
+                        nowMillis += random.nextInt(300);
+                        renew(id);
                     }
+                    case 6 -> fault(id);
+                    default -> {}
                 }
+                apply();
+                tick();
+            }
+            state.close();
+            return expired;
+        }
+
+        private void lead() {
+            long origin = random.nextLong();
+            state.lessor.lead(term, () -> origin + TimeUnit.MILLISECONDS.toNanos(nowMillis));
+        }
+
+        private void fault(long id) throws IOException {
+            switch (random.nextInt(8)) {
+                case 0 -> { // the successor has only some of the entries in flight
+                    for (int kept = random.nextInt(log.size() + 1); kept > 0; kept--) {
+                        log.remove().run();
+                    }
+                    log.clear();
+                    state.close();
+                    state = new AppliedStore(path);
+                    term++;
+                    changes++;
+                    lead();
+                }
+                case 1 -> { // a failed transfer: the term and its entries stay
+                    state.lessor.follow();
+                    changes++;
+                    lead();
+                }
+                case 2, 3 -> revoke(id);
+                case 4 -> stalledUntilMillis = stalls ? nowMillis + random.nextInt(15_000) : 0;
                 default -> {}
             }
-            tick(state, random, kills);
         }
-        state.close();
-    }
 
-    private AppliedStore open(SplittableRandom random, Path path) throws IOException {
-        AppliedStore state = new AppliedStore(Files.createDirectories(path));
-        nanoTime = random.nextLong();
-        state.lessor.lead(nanoTime);
-        return state;
-    }
-
-    private void pass(long millis) {
-        led += millis;
-        nanoTime += TimeUnit.MILLISECONDS.toNanos(millis);
-    }
-
-    private void grant(AppliedStore state, SplittableRandom random, int kills) {
-        long id = 1 + random.nextLong(20);
-        long ttl = 2 + random.nextLong(8);
-        boolean byOthers = random.nextInt(3) == 0;
-        LeaseCommand command = new LeaseCommand(id, ttl, byOthers ? Lessor.NO_TIME : state.lessor.timeForLog(nanoTime));
-        if (state.apply(CommandType.LEASE_GRANT, command) instanceof Result.Leased) {
-            promises.put(id, new Promise(led + 1000 * ttl, kills, byOthers ? LATE_BY_OTHERS_MILLIS : 0));
-        }
-    }
-
-    private void renew(AppliedStore state, SplittableRandom random) {
-        Lessor lessor = state.lessor;
-        Lease lease = lessor.find(1 + random.nextLong(20));
-        if (lease == null) {
-            return;
-        }
-        int before = Objects.requireNonNull(promises.get(lease.id())).kills;
-        if (random.nextInt(3) == 0) {
-            var _ = state.apply(new LeaseRenewals(new long[] {lease.id()}, Lessor.NO_TIME));
-            promises.put(lease.id(), new Promise(led + 1000 * lease.ttlSeconds(), before, LATE_BY_OTHERS_MILLIS));
-            return;
-        }
-        boolean renewed = switch (lessor.renew(lease, nanoTime)) {
-            case DONE -> true;
-            case TO_RECORD -> {
-                LeaseRenewals renewals = new LeaseRenewals(new long[] {lease.id()}, lessor.timeForLog(nanoTime));
-                yield state.apply(renewals) instanceof Result.Leased && lessor.find(lease.id()) == lease;
+        /** Applies the log. At the end of a stall the ticker runs between any two entries. */
+        private void apply() {
+            while (nowMillis >= stalledUntilMillis && !log.isEmpty()) {
+                log.remove().run();
+                expire();
             }
-            case OVER -> false;
-        };
-        if (renewed) {
-            promises.put(lease.id(), new Promise(led + 1000 * lease.ttlSeconds(), before, LATE_BY_OTHERS_MILLIS));
         }
-    }
 
-    private void tick(AppliedStore state, SplittableRandom random, int kills) {
-        Lessor lessor = state.lessor;
-        lessor.rest(nanoTime);
-        if (lessor.isClockDue(nanoTime)) {
-            var _ = state.apply(CommandType.LEASE_CLOCK, new LeaseCommand(0, 0, lessor.millis(nanoTime)));
+        private void grant(long id) {
+            long sentMillis = nowMillis;
+            LeaseCommand command = new LeaseCommand(id, 2 + random.nextLong(8), state.lessor.timestamp(term));
+            log.add(() -> {
+                if (state.apply(CommandType.LEASE_GRANT, command) instanceof Result.Leased) {
+                    promise(id, sentMillis, command.ttlSeconds());
+                }
+            });
         }
-        List<Lease> expired = new ArrayList<>();
-        var _ = lessor.takeExpired(nanoTime, Integer.MAX_VALUE, expired);
-        for (Lease lease : expired) {
-            Promise promise = Objects.requireNonNull(promises.get(lease.id()));
-            long late = LATE_MILLIS + promise.late + (kills - promise.kills) * LATE_AFTER_KILL_MILLIS;
-            assertThat(led).as("lease %d", lease.id()).isBetween(promise.until, promise.until + late);
-            if (random.nextInt(5) == 0) {
-                lessor.expireAgain(lease); // the log did not take it
-                promises.put(lease.id(), new Promise(promise.until, promise.kills - 1, promise.late));
-            } else {
-                LeaseCommand command = new LeaseCommand(lease.id(), 0, lease.recordedMillis());
-                assertThat(state.apply(CommandType.LEASE_EXPIRE, command)).isInstanceOf(Result.Leased.class);
-                promises.remove(lease.id());
+
+        private void revoke(long id) {
+            log.add(() -> {
+                var _ = state.apply(
+                        CommandType.LEASE_REVOKE,
+                        LeaseRevokeRequest.newBuilder().setID(id).build());
+                promises.remove(id);
+            });
+        }
+
+        private void renew(long id) {
+            long sentMillis = nowMillis;
+            Lease lease = state.lessor.find(id);
+            boolean atLeader = random.nextInt(3) > 0;
+            if (atLeader && lease != null && state.lessor.extend(lease)) {
+                promise(id, sentMillis, lease.ttlSeconds());
+                return;
+            }
+            LeaseRenewals renewals = new LeaseRenewals(new long[] {id}, state.lessor.timestamp(term));
+            log.add(() -> {
+                long ttlSeconds = ((Result.Renewed) state.apply(renewals)).ttlSeconds()[0];
+                if (ttlSeconds > 0) {
+                    promise(id, sentMillis, ttlSeconds);
+                }
+            });
+        }
+
+        private void promise(long id, long sentMillis, long ttlSeconds) {
+            promises.merge(
+                    id,
+                    new Promise(sentMillis + 1000 * ttlSeconds, changes),
+                    (old, next) -> new Promise(Math.max(old.untilMillis(), next.untilMillis()), old.changes()));
+        }
+
+        private void tick() {
+            if (state.lessor.isClockDue()) {
+                LeaseCommand command = new LeaseCommand(0, 0, state.lessor.timestamp(term));
+                log.add(() -> {
+                    var _ = state.apply(CommandType.LEASE_CLOCK, command);
+                });
+            }
+            expire();
+            apply();
+        }
+
+        private void expire() {
+            for (Lessor.Expiry expiry : state.lessor.takeExpired(Integer.MAX_VALUE)) {
+                log.add(() -> end(expiry));
+            }
+        }
+
+        private void end(Lessor.Expiry expiry) {
+            long id = expiry.lease().id();
+            LeaseCommand command = new LeaseCommand(id, 0, expiry.recordedMillis());
+            if (state.apply(CommandType.LEASE_EXPIRE, command) instanceof Result.Failed) {
+                state.lessor.expireAgain(expiry.lease());
+                return;
+            }
+            expired++;
+            Promise promise = Objects.requireNonNull(promises.remove(id));
+            assertThat(nowMillis).as("lease %d", id).isGreaterThan(promise.untilMillis());
+            if (!stalls) {
+                long late = LATE_MILLIS + (changes - promise.changes()) * LATE_PER_CHANGE_MILLIS;
+                assertThat(nowMillis).as("lease %d", id).isLessThanOrEqualTo(promise.untilMillis() + late);
             }
         }
     }

@@ -15,6 +15,7 @@ import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.core.auth.AuthContent;
 import dev.nightjar.core.lease.Lease;
+import dev.nightjar.core.lease.Lessor;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -138,20 +139,17 @@ class SnapshotStateTest {
         for (AppliedStore state : List.of(leader, follower)) {
             grant(state, 1, 0);
         }
-        follower.lessor.lead(0);
+        follower.lessor.lead(1, () -> 0);
         follower.lessor.follow();
         put(leader, "a", 1);
         var _ = leader.apply(CommandType.LEASE_CLOCK, new LeaseCommand(0, 0, 5000));
         install();
-        List<Lease> expired = new ArrayList<>();
-        assertThat(follower.lessor.takeExpired(TimeUnit.HOURS.toNanos(1), 10, expired))
-                .isFalse();
-        assertThat(expired).isEmpty();
+        assertThat(follower.lessor.takeExpired(10)).isEmpty();
 
-        follower.lessor.lead(0);
+        follower.lessor.lead(3, () -> 0);
         Lease lease = Objects.requireNonNull(follower.lessor.find(1));
-        assertThat(follower.lessor.remainingMillis(lease, 0)).isEqualTo(6000);
-        follower.lessor.takeExpired(TimeUnit.SECONDS.toNanos(20), 10, expired);
-        assertThat(expired).containsExactly(lease);
+        assertThat(follower.lessor.remainingMillis(lease)).isEqualTo(6000);
+        var _ = follower.apply(CommandType.LEASE_CLOCK, new LeaseCommand(0, 0, 25_000));
+        assertThat(follower.lessor.takeExpired(10)).containsExactly(new Lessor.Expiry(lease, 0));
     }
 }

@@ -119,7 +119,7 @@ class BackupTest {
     }
 
     private MemorySegment backUp() {
-        try (StoreBackup backup = StoreBackup.take(store, registries, 0)) {
+        try (StoreBackup backup = StoreBackup.take(store, registries)) {
             MemorySegment file = file(backup.image());
             assertThat(backup.revision()).isEqualTo(store.publishedRevision());
             return file;
@@ -237,7 +237,7 @@ class BackupTest {
         writeMuch(random, 300);
         List<String> before = history(store);
         MemorySegment backup;
-        try (StoreBackup taken = StoreBackup.take(store, registries, 0)) {
+        try (StoreBackup taken = StoreBackup.take(store, registries)) {
             while (taken.image().measure()) {
                 writeMuch(random, 10);
             }
@@ -300,7 +300,7 @@ class BackupTest {
     }
 
     private long left(long id) {
-        return registries.lessor().remainingMillis(lease(id), 0);
+        return registries.lessor().remainingMillis(lease(id));
     }
 
     @Test

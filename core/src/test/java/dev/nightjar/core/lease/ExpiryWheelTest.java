@@ -50,16 +50,17 @@ class ExpiryWheelTest {
     @Test
     void a_renewed_lease_comes_later() {
         Lease lease = lease(1, 2);
-        assertThat(lease.renew(1500)).isTrue();
+        lease.extendFrom(1500);
         assertThat(expired(3499)).isEmpty();
         assertThat(expired(3500 + ExpiryWheel.SLOT_MILLIS)).containsExactly(1L);
     }
 
     @Test
-    void what_has_come_cannot_be_renewed() {
-        Lease lease = lease(1, 2);
-        assertThat(expired(MINUTE)).containsExactly(1L);
-        assertThat(lease.renew(0)).isFalse();
+    void it_tells_whether_a_deadline_may_lie_between_two_times() {
+        var _ = lease(1, 2);
+        assertThat(wheel.hasLeasesBetween(0, 2000)).isFalse();
+        assertThat(wheel.hasLeasesBetween(2000, 2000 + ExpiryWheel.SLOT_MILLIS)).isTrue();
+        assertThat(wheel.hasLeasesBetween(2000 + ExpiryWheel.SLOT_MILLIS, MINUTE)).isFalse();
     }
 
     @Test

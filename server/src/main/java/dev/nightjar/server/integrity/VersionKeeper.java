@@ -107,6 +107,7 @@ public final class VersionKeeper {
 
     /** Completes when all have said their version and what follows from it is on its way, or when one has not. */
     private CompletableFuture<Void> askAll() {
+        long term = node.status().term();
         List<CompletableFuture<MinorVersion>> answers = new ArrayList<>();
         for (Member member : node.members().all()) {
             if (member.getID() != node.identity().memberId().value()) {
@@ -118,7 +119,7 @@ public final class VersionKeeper {
         }
         return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
                 .thenRun(() ->
-                        decide(answers.stream().map(CompletableFuture::join).toList()))
+                        decide(term, answers.stream().map(CompletableFuture::join).toList()))
                 .whenComplete((_, silence) -> {
                     // Who cannot be reached may have any version: the next look may find it.
                     if (silence != null) {
@@ -129,7 +130,7 @@ public final class VersionKeeper {
                 });
     }
 
-    private void decide(List<MinorVersion> others) {
+    private void decide(long term, List<MinorVersion> others) {
         ClusterVersion cluster = node.registries().version();
         MinorVersion current = cluster.minor();
         MinorVersion oldest = own;
@@ -141,15 +142,15 @@ public final class VersionKeeper {
         if (cluster.isLowered()) {
             if (oldest.compareTo(current) == 0 && newest.compareTo(current) == 0) {
                 LOG.atInfo().addKeyValue("cluster-version", cluster.full()).log("the cluster has been downgraded");
-                submit(current);
+                submit(term, current);
             }
         } else if (oldest.compareTo(current) > 0) {
-            submit(oldest);
+            submit(term, oldest);
         }
     }
 
-    private void submit(MinorVersion decided) {
+    private void submit(long term, MinorVersion decided) {
         // Whether it got into the log, the next look sees.
-        node.submit(CommandType.CLUSTER_VERSION, decided.toString().getBytes(StandardCharsets.US_ASCII), result -> {});
+        node.submitAsLeader(term, CommandType.CLUSTER_VERSION, decided.toString().getBytes(StandardCharsets.US_ASCII), result -> {});
     }
 }

@@ -10,11 +10,11 @@ import dev.nightjar.core.apply.LeaseCommand;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
@@ -23,7 +23,7 @@ import java.util.function.LongSupplier;
  * ticker.
  */
 final class LeaseKeeper {
-    /** Leases being ended at a time: a few log entries, so that clients' writes are not held up by more than that. */
+    /** Leases being ended at a time: one log entry, so that clients' writes are not held up by more than that. */
     static final int MOST_ENDING = 400;
 
     /** After a failure: the reason, such as a full disk or an alarm, will last. */
@@ -31,7 +31,7 @@ final class LeaseKeeper {
 
     private final Lessor lessor;
     private final LongSupplier nanoTime;
-    private final Consumer<PendingWrite> log;
+    private final BiConsumer<Long, List<PendingWrite>> log;
     private final Executor ticker;
     private final LongAdder expired = new LongAdder();
     private int ending;
@@ -41,7 +41,8 @@ final class LeaseKeeper {
 
     private boolean tellingTime;
 
-    LeaseKeeper(Lessor lessor, LongSupplier nanoTime, Consumer<PendingWrite> log, Executor ticker) {
+    /** @param log see {@link LeaderProposals#propose} */
+    LeaseKeeper(Lessor lessor, LongSupplier nanoTime, BiConsumer<Long, List<PendingWrite>> log, Executor ticker) {
         this.lessor = lessor;
         this.nanoTime = nanoTime;
         this.log = log;
@@ -55,13 +56,17 @@ final class LeaseKeeper {
 
     /** Looks what is due; several times a second. */
     void tick() {
-        lessor.rest(nanoTime.getAsLong());
         endExpired();
-        if (!tellingTime && lessor.isClockDue(nanoTime.getAsLong())) {
+        if (!tellingTime && lessor.isClockDue()) {
             tellingTime = true;
-            long millis = lessor.millis(nanoTime.getAsLong());
-            submit(CommandType.LEASE_CLOCK, new LeaseCommand(0, 0, millis), result -> tellingTime = false);
+            LeaseCommand command = new LeaseCommand(0, 0, Lessor.NO_TIME);
+            log.accept(lessor.leaderTerm(), List.of(write(CommandType.LEASE_CLOCK, command, _ -> clockWritten())));
         }
+    }
+
+    private void clockWritten() {
+        tellingTime = false;
+        endExpired();
     }
 
     private void endExpired() {
@@ -69,34 +74,37 @@ final class LeaseKeeper {
             return;
         }
         restsUntilNanos = 0;
-        List<Lease> over = new ArrayList<>();
-        boolean more = true;
-        while (more) {
-            more = lessor.takeExpired(nanoTime.getAsLong(), MOST_ENDING - ending, over);
+        long term = lessor.leaderTerm(); // before the decision, which must not be carried into a later term
+        List<PendingWrite> writes = lessor.takeExpired(MOST_ENDING - ending).stream()
+                .map(this::expire)
+                .toList();
+        if (!writes.isEmpty()) {
+            ending += writes.size();
+            log.accept(term, writes);
         }
-        ending += over.size();
-        for (Lease lease : over) {
-            LeaseCommand command = new LeaseCommand(lease.id(), 0, lease.recordedMillis());
-            submit(CommandType.LEASE_EXPIRE, command, result -> ended(lease, result));
-        }
+    }
+
+    private PendingWrite expire(Lessor.Expiry expiry) {
+        LeaseCommand command = new LeaseCommand(expiry.lease().id(), 0, expiry.recordedMillis());
+        return write(CommandType.LEASE_EXPIRE, command, result -> ended(expiry.lease(), result));
     }
 
     private void ended(Lease lease, Result result) {
         ending--;
         if (result instanceof Result.Failed(ApiError error)) {
-            if (error != ApiError.LEASE_NOT_FOUND) { // which a client has revoked meanwhile
+            if (error != ApiError.LEASE_NOT_FOUND) { // revoked or renewed meanwhile
                 restsUntilNanos = nanoTime.getAsLong() + REST_NANOS;
             }
             lessor.expireAgain(lease);
         } else {
             expired.increment();
-            if (ending <= MOST_ENDING / 2) {
-                endExpired();
-            }
+        }
+        if (ending == 0) {
+            endExpired();
         }
     }
 
-    private void submit(CommandType type, LeaseCommand command, Consumer<Result> then) {
-        log.accept(PendingWrite.of(type, command.encode(), ticker, then));
+    private PendingWrite write(CommandType type, LeaseCommand command, Consumer<Result> then) {
+        return PendingWrite.of(type, command.encode(), ticker, then);
     }
 }

@@ -149,6 +149,11 @@ public final class Node implements AutoCloseable {
         submit(PendingWrite.of(type, body, parts.threads.ticker(), then));
     }
 
+    /** Proposes a decision of the leader, which is appended in the given term or not at all; calls back on the ticker. */
+    public void submitAsLeader(long term, CommandType type, byte[] body, Consumer<Result> then) {
+        parts.leaderProposals.propose(term, List.of(PendingWrite.of(type, body, parts.threads.ticker(), then)));
+    }
+
     /**
      * Calls back, on the loop, when everything acknowledged before this call can be read here; with an error if that
      * cannot be known. On the loop.
@@ -225,6 +230,11 @@ public final class Node implements AutoCloseable {
     /** The leases; any thread may renew them and look at them. */
     public Lessor lessor() {
         return parts.registries.lessor();
+    }
+
+    /** Creates the way into the log for the lease renewals of one event loop. */
+    public Renewals openRenewals(Executor loop) {
+        return parts.renewals.open(loop);
     }
 
     /** Leases that this member has ended for want of renewal. */

@@ -96,8 +96,8 @@ final class NodeEvents implements NodeStateMachine.Listener {
             long before = leaderChanges;
             leaderChanges = before + 1;
         }
-        if (status.leading() && !leadership.leading()) {
-            lessor.lead(System.nanoTime());
+        if (status.leading() && lessor.leaderTerm() != status.term()) {
+            lessor.lead(status.term(), System::nanoTime);
         } else if (!status.leading()) {
             lessor.follow();
         }

@@ -30,6 +30,8 @@ final class NodeParts {
     final WatchableStore watches;
     final Registries registries;
     final LeaseKeeper leaseKeeper;
+    final LeaderProposals leaderProposals;
+    final RenewalRouter renewals;
     final NodeEvents events;
     final StoreMaintenance maintenance;
     final Consensus consensus;
@@ -75,13 +77,18 @@ final class NodeParts {
                 registries.members(),
                 new NodeStateMachine(store, applier, own, events, threads.maintenance(), observer),
                 new EngineTransport(network));
-        this.router = new ProposalRouter(own, consensus, network, System::nanoTime, settings.requestTimeout());
+        Consensus timestamping = new TimestampingConsensus(consensus, registries.lessor());
+        this.router = new ProposalRouter(own, timestamping, network, System::nanoTime, settings.requestTimeout());
         network.serve(PeerLane.WRITES, router::forwarded);
         this.batcher = new ProposalBatcher(
                 own, router::propose, System::nanoTime, files.reserve()::refuses, ProposalBatcher.bytesFor(heapBytes));
-        this.leaseKeeper = new LeaseKeeper(registries.lessor(), System::nanoTime, batcher::submit, threads.ticker());
+        this.leaderProposals = new LeaderProposals(timestamping, files.reserve()::refuses);
+        this.leaseKeeper = new LeaseKeeper(registries.lessor(), System::nanoTime, leaderProposals::propose, threads.ticker());
         this.readBarrier = new ReadBarrier(consensus, settings.requestTimeout());
         this.queries = new PeerQueries(network);
+        this.renewals = new RenewalRouter(
+                registries.lessor(), consensus::status, leaderProposals, queries, batcher::submit, settings.timing().election());
+        queries.serve(PeerQueries.Topic.RENEWALS, renewals::handle);
         this.readiness = new LearnerReadiness(consensus, queries, settings.requestTimeout());
         queries.serve(PeerQueries.Topic.LEARNER, readiness::answer);
         this.quota = new StoreQuota(

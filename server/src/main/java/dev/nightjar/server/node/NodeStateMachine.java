@@ -117,10 +117,12 @@ final class NodeStateMachine implements StateMachine {
             }
             index = entries.index();
             term = entries.term();
-            if (batch == null) {
+            if (entries.proposal() instanceof LeaderProposals.Entry(List<PendingWrite> writes)) {
+                applier.apply(index, entries.command(), collector(writes));
+            } else if (batch == null) {
                 applier.apply(index, entries.command());
             } else {
-                applier.apply(index, entries.command(), collector(batch));
+                applier.apply(index, entries.command(), collector(batch.writes()));
             }
             if (store.uncommittedBytes() >= FRAME_BYTES) {
                 commit(index, term);
@@ -132,8 +134,8 @@ final class NodeStateMachine implements StateMachine {
         }
     }
 
-    private Consumer<Result> collector(ProposalBatch batch) {
-        Iterator<PendingWrite> writes = batch.writes().iterator();
+    private Consumer<Result> collector(List<PendingWrite> pending) {
+        Iterator<PendingWrite> writes = pending.iterator();
         long turnNanos = System.nanoTime();
         return result -> {
             PendingWrite write = writes.next();

@@ -29,7 +29,9 @@ public final class PeerQueries {
         /** The hash that is kept of a compaction. */
         COMPACTION_HASH(3),
         /** The version of the program. */
-        VERSION(4);
+        VERSION(4),
+        /** Lease renewals for the leader to append. */
+        RENEWALS(5);
 
         private final int number;
 

@@ -12,18 +12,19 @@ import dev.nightjar.core.auth.Access;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.RenewalLog;
+import dev.nightjar.server.node.Renewals;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
+import java.time.Duration;
 import java.util.ArrayDeque;
 
 /**
  * One stream of renewals. Owned by its loop.
  *
- * <p>Most are answered at once. Some wait, for the log or for the end of a lease whose time is over; those behind them
- * wait too, as answers come in the order of the requests:
+ * <p>A renewal waits for the log or for a read barrier; {@link Lessor} explains which. Those behind it wait too, as
+ * responses come in the order of the requests:
  *
  * <pre>
  *   waiting   [7 open] [8 done] [7 done]  ← the next request
@@ -33,13 +34,16 @@ final class KeepAliveStream implements RawCall.Listener {
     /** Answers that may wait before no more requests are read. */
     private static final int MOST_WAITING = 1000;
 
+    /** A later barrier is useless, because the lease's last entry no longer covers the renewal by then. */
+    private static final Duration BARRIER_TIMEOUT = Duration.ofSeconds(1);
+
     private static final int TAG_ID = 0x10;
     private static final int TAG_TTL = 0x18;
 
     private final RawCall call;
     private final Node node;
     private final Lessor lessor;
-    private final RenewalLog log;
+    private final Renewals log;
     private final HeaderWriter headers;
     private final RequestObserver observer;
     private final Authorization authorization;
@@ -72,7 +76,7 @@ final class KeepAliveStream implements RawCall.Listener {
     KeepAliveStream(
             RawCall call,
             Node node,
-            RenewalLog log,
+            Renewals log,
             HeaderWriter headers,
             RequestObserver observer,
             Authorization authorization) {
@@ -102,7 +106,7 @@ final class KeepAliveStream implements RawCall.Listener {
             return;
         }
         Answer answer = new Answer(id, node.store().publishedRevision());
-        renew(answer, false);
+        renew(answer);
         if (waiting.isEmpty() && !answer.isOpen()) {
             send(answer);
         } else {
@@ -124,24 +128,29 @@ final class KeepAliveStream implements RawCall.Listener {
         return denied != null;
     }
 
-    /** @param recorded whether the log knows of this renewal, however long that took */
-    private void renew(Answer answer, boolean recorded) {
+    private void renew(Answer answer) {
         Lease lease = lessor.find(answer.id);
         if (lease == null) {
             unknown(answer);
-            return;
+        } else if (!lessor.extend(lease)) {
+            record(answer);
+        } else if (answer.current) {
+            renewed(answer, lease.ttlSeconds());
+        } else {
+            confirm(answer);
         }
-        switch (lessor.renew(lease, System.nanoTime())) {
-            case DONE -> renewed(answer, lease);
-            case TO_RECORD -> {
-                if (recorded) {
-                    renewed(answer, lease);
-                } else {
-                    record(answer);
-                }
+    }
+
+    /** Before a renewal from memory: this member may have been deposed, or may not have applied a revocation yet. */
+    private void confirm(Answer answer) {
+        node.afterReadBarrier(call.loop(), BARRIER_TIMEOUT, error -> {
+            if (error == null) {
+                answer.current = true;
+                again(answer);
+            } else if (!ended) {
+                record(answer);
             }
-            case OVER -> Retry.later(call, () -> again(answer, false));
-        }
+        });
     }
 
     /** There is no such lease, unless another member has just granted it. */
@@ -153,42 +162,51 @@ final class KeepAliveStream implements RawCall.Listener {
         answer.current = true;
         node.afterReadBarrier(call.loop(), error -> {
             if (error == null) {
-                again(answer, false);
+                again(answer);
             } else {
                 end(Errors.status(LeaseService.withoutLeader(node, error)));
             }
         });
     }
 
-    private void renewed(Answer answer, Lease lease) {
-        answer.ttlSeconds = lease.ttlSeconds();
-        observer.leaseRenewed();
+    private void renewed(Answer answer, long ttlSeconds) {
+        answer.ttlSeconds = ttlSeconds;
+        if (ttlSeconds > 0) {
+            observer.leaseRenewed();
+        }
     }
 
-    /** The lease lasts by now; only the answer waits. */
     private void record(Answer answer) {
-        log.add(answer.id, error -> {
+        log.renew(answer.id, (ttlSeconds, error) -> {
             if (error == null) {
-                again(answer, true); // time has passed: the lease may be over by now
+                renewed(answer, ttlSeconds);
+                flush();
             } else if (error == ApiError.TOO_MANY_REQUESTS) {
-                Retry.later(call, () -> again(answer, false));
+                Retry.later(call, () -> again(answer));
             } else {
                 end(Errors.status(LeaseService.withoutLeader(node, error)));
             }
         });
     }
 
-    private void again(Answer answer, boolean recorded) {
+    private void again(Answer answer) {
         if (ended) {
             return;
         }
         // A renewal that has waited may find a lease, or keys, that were not there when it was authorized.
-        ApiError denied = recorded ? null : authorization.check(mayRenew(answer.id));
+        ApiError denied = authorization.check(mayRenew(answer.id));
         if (denied != null) {
             end(Errors.status(denied));
             return;
         }
-        renew(answer, recorded);
+        renew(answer);
+        flush();
+    }
+
+    private void flush() {
+        if (ended) {
+            return;
+        }
         while (!waiting.isEmpty() && !waiting.element().isOpen()) {
             send(waiting.remove());
         }

@@ -345,6 +345,7 @@ public final class KvService {
                 throw new IllegalStateException("a call waits for a result that nobody was to wait for");
             case Result.MembersChanged changed ->
                 throw new IllegalStateException("a call about keys got an answer about members");
+            case Result.Renewed _ -> throw new IllegalStateException("a KV call got the result of a renewal");
             case Result.Compacted compacted -> header(call, compacted.revision());
             case Result.MemberStored stored -> header(call, stored.revision());
             case Result.Alarms alarms -> header(call, alarms.revision());

@@ -26,7 +26,7 @@ import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.PendingWrite;
-import dev.nightjar.server.node.RenewalLog;
+import dev.nightjar.server.node.Renewals;
 import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -63,7 +63,7 @@ public final class LeaseService {
     private final HeaderWriter headers;
     private final RequestObserver observer;
     private final long leastTtlSeconds;
-    private final ConcurrentHashMap<EventLoop, RenewalLog> renewals = new ConcurrentHashMap<>();
+    private final ConcurrentHashMap<EventLoop, Renewals> renewals = new ConcurrentHashMap<>();
 
     /** @param electionTimeout a lease lasts longer than it takes to find a new leader */
     public LeaseService(
@@ -107,12 +107,8 @@ public final class LeaseService {
     void grant(UnaryCall call, long wantedId, long wantedTtl, Consumer<ApiError> failed, Granted then) {
         long id = wantedId == 0 ? freeId() : wantedId;
         long ttl = Math.max(wantedTtl, leastTtlSeconds);
-        byte[] command = new LeaseCommand(id, ttl, lessor.timeForLog(System.nanoTime())).encode();
+        byte[] command = new LeaseCommand(id, ttl, Lessor.NO_TIME).encode();
         write(call, CommandType.LEASE_GRANT, command, failed, leased -> {
-            Lease lease = lessor.find(id);
-            if (lease != null) { // the time that the log has taken is not the client's
-                var _ = lessor.renew(lease, System.nanoTime());
-            }
             observer.leaseGranted(ttl);
             then.granted(id, ttl, leased.revision());
         });
@@ -207,7 +203,7 @@ public final class LeaseService {
 
     /** Never more than was granted, though it may last a little longer: clients reckon with that. */
     private long remainingSeconds(Lease lease) {
-        return Math.clamp(lessor.remainingMillis(lease, System.nanoTime()) / 1000, 0, lease.ttlSeconds());
+        return Math.clamp(lessor.remainingMillis(lease) / 1000, 0, lease.ttlSeconds());
     }
 
     /** {@code Lease.LeaseLeases}: those that end first come first. */
@@ -240,11 +236,10 @@ public final class LeaseService {
     private record Left(long id, long millis) {}
 
     private LeaseLeasesResponse all() {
-        long now = System.nanoTime();
         LeaseLeasesResponse.Builder response = LeaseLeasesResponse.newBuilder()
                 .setHeader(headers.message(node.store().publishedRevision()));
         lessor.all().stream()
-                .map(lease -> new Left(lease.id(), lessor.remainingMillis(lease, now)))
+                .map(lease -> new Left(lease.id(), lessor.remainingMillis(lease)))
                 .sorted(Comparator.comparingLong(Left::millis))
                 .forEach(left -> response.addLeases(LeaseStatus.newBuilder().setID(left.id)));
         return response.build();
@@ -265,8 +260,7 @@ public final class LeaseService {
 
     /** {@code Lease.LeaseKeepAlive}. */
     RawCall.Listener keepAlive(RawCall call, Authorization authorization) {
-        RenewalLog log = renewals.computeIfAbsent(
-                call.loop(), loop -> new RenewalLog(lessor, System::nanoTime, node::submit, loop));
+        Renewals log = renewals.computeIfAbsent(call.loop(), node::openRenewals);
         return new KeepAliveStream(call, node, log, headers, observer, authorization);
     }
 }

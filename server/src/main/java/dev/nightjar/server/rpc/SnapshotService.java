@@ -33,7 +33,7 @@ final class SnapshotService {
                 call,
                 authorization,
                 node.readers(),
-                () -> StoreBackup.take(node.store(), node.registries(), System.nanoTime()),
+                () -> StoreBackup.take(node.store(), node.registries()),
                 PiecedReply.Pace.DEFAULT,
                 () -> running.get() >= MOST_AT_ONCE,
                 (complete, nanos) -> {

@@ -45,7 +45,7 @@ class SnapshotCommandTest {
         try (MvccStore store = TestStore.open(directory.resolve("source"), leases)) {
             TestStore.fill(store, 200, "x".repeat(100));
             Registries registries = new Registries(store, leases, LoginObserver.NONE);
-            try (StoreBackup backup = StoreBackup.take(store, registries, 0)) {
+            try (StoreBackup backup = StoreBackup.take(store, registries)) {
                 while (backup.image().measure()) {
                     assertThat(backup.revision()).isEqualTo(2);
                 }

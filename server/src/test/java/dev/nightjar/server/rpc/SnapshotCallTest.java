@@ -80,7 +80,7 @@ final class SnapshotCallTest {
                     }
                     work.add(task);
                 },
-                () -> StoreBackup.take(store, new Registries(store, leases, LoginObserver.NONE), 0),
+                () -> StoreBackup.take(store, new Registries(store, leases, LoginObserver.NONE)),
                 pace,
                 () -> othersWait,
                 (complete, nanos) -> endings++);

@@ -14,6 +14,8 @@ import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveRequest;
 import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveResponse;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.StatusRequest;
+import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
@@ -29,8 +31,10 @@ import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -125,6 +129,36 @@ final class LeasesOfAClusterTest {
         assertThat(System.nanoTime() - begunNanos)
                 .isGreaterThanOrEqualTo(Duration.ofSeconds(5).toNanos());
         assertThat(api.timeToLive(lasting)).isPositive();
+    }
+
+    @Test
+    void a_paused_leader_does_not_expire_a_lease_that_its_successor_has_renewed() {
+        Assumptions.assumeTrue(kind.isNightjar()); // etcd does
+        Duration ttl = Duration.ofSeconds(5);
+        int paused = cluster.leader();
+        List<ApiClient> others = List.of(cluster.api((paused + 1) % MEMBERS), cluster.api((paused + 2) % MEMBERS));
+        others.forEach(ApiClient::revision);
+        long lease = cluster.api(paused).grant(ttl.toSeconds());
+        long grantedNanos = System.nanoTime();
+        cluster.server(paused).halt();
+        Await.until("a successor", PATIENCE, () -> others.stream().anyMatch(LeasesOfAClusterTest::leads));
+        ApiClient successor = leads(others.getFirst()) ? others.getFirst() : others.getLast();
+        long sentNanos = System.nanoTime();
+        try (RenewalCall renewals = RenewalCall.open(successor)) {
+            assertThat(renewals.renew(lease)).isEqualTo(ttl.toSeconds());
+        }
+        Await.until(
+                "the original deadline",
+                PATIENCE,
+                () -> System.nanoTime() - grantedNanos > ttl.plusMillis(300).toNanos());
+        cluster.server(paused).resume();
+        Await.until("the end of the lease", PATIENCE, () -> successor.timeToLive(lease) == -1);
+        assertThat(Duration.ofNanos(System.nanoTime() - sentNanos)).isGreaterThanOrEqualTo(ttl);
+    }
+
+    private static boolean leads(ApiClient api) {
+        StatusResponse status = api.maintenance().status(StatusRequest.getDefaultInstance());
+        return status.getLeader() == status.getHeader().getMemberId();
     }
 
     private static RangeRequest key(String name) {

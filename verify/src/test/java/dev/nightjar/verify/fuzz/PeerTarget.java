@@ -106,7 +106,7 @@ final class PeerTarget implements FuzzTarget {
         CommandCodec.putCommand(withCaller, CommandType.PUT, new Caller("user", 1), put);
         CommandCodec.putCommand(withCaller, CommandType.PUT, Caller.ANONYMOUS, put);
         seeds.add(Input.of(Mode.ENTRY, 0, Arrays.copyOf(withCaller.array(), withCaller.position())));
-        for (byte topic = 1; topic <= 4; topic++) {
+        for (byte topic = 1; topic <= 5; topic++) {
             byte[] query = ByteBuffer.allocate(25).put(topic).array();
             seeds.add(Input.of(Mode.STREAM, LANES.indexOf(PeerLane.QUERIES), message(query)));
         }

@@ -1,0 +1,60 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.apply;
+
+import dev.nightjar.core.lease.Lessor;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The timestamp fields of the lease commands in one encoded entry, which the leader fills in as it appends it. */
+public final class LeaseTimestamps {
+    /** The same in {@link LeaseCommand} and {@link LeaseRenewals}. */
+    private static final int OFFSET_IN_BODY = 2 * Long.BYTES;
+
+    private final ByteBuffer entry;
+    private final List<Field> fields = new ArrayList<>();
+
+    private record Field(CommandType type, int position) {}
+
+    /** @param entry has passed {@link CommandCodec#check} or was encoded by this member; is not modified */
+    public LeaseTimestamps(ByteBuffer entry) {
+        this.entry = entry.slice();
+        ByteBuffer in = entry.slice();
+        for (int count = CommandCodec.takeEntryHeader(in); count > 0; count--) {
+            CommandCodec.skipCommand(in, this::add);
+        }
+    }
+
+    private void add(CommandType type, int bodyPosition) {
+        switch (type) {
+            case LEASE_GRANT, LEASE_RENEW, LEASE_CLOCK, LEASE_EXPIRE ->
+                fields.add(new Field(type, bodyPosition + OFFSET_IN_BODY));
+            default -> {}
+        }
+    }
+
+    public boolean isEmpty() {
+        return fields.isEmpty();
+    }
+
+    /**
+     * Returns a copy of the entry in which grants, renewals and clock commands have the given timestamp.
+     *
+     * @param decidedHere whether this leader has decided the entry's expiries. Members of earlier versions forward those
+     *     of their own last term; these get a timestamp that no lease has, so they have no effect.
+     */
+    public ByteBuffer stamp(long millis, boolean decidedHere) {
+        ByteBuffer copy = ByteBuffer.allocate(entry.remaining()).put(entry.duplicate()).flip();
+        for (Field field : fields) {
+            if (field.type() != CommandType.LEASE_EXPIRE) {
+                copy.putLong(field.position(), millis);
+            } else if (!decidedHere) {
+                copy.putLong(field.position(), Lessor.NO_TIME);
+            }
+        }
+        return copy;
+    }
+}

@@ -1,0 +1,96 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.lease;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.util.concurrent.Futures;
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.v3lockpb.LockRequest;
+import dev.nightjar.api.v3lockpb.LockResponse;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.RenewalCall;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.time.Duration;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/** A lock with a holder that renews its lease through one member, and a second client that waits for it. */
+final class ContestedLock implements AutoCloseable {
+    private static final long RENEWALS_PER_TTL = 3;
+    private static final Duration PATIENCE = Duration.ofSeconds(30);
+
+    private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
+    private final ApiClient holder;
+    private final long ttlSeconds;
+    private final long lease;
+    private final Future<?> renewals;
+    private final Future<Long> handOverNanos;
+
+    /** When the last acknowledged grant or renewal was sent. */
+    private volatile long sentNanos;
+
+    ContestedLock(String name, long ttlSeconds, ApiClient holder, ApiClient contender) {
+        this.holder = holder;
+        this.ttlSeconds = ttlSeconds;
+        long contenderLease = contender.grant(600);
+        sentNanos = System.nanoTime();
+        lease = holder.grant(ttlSeconds);
+        renewals = timer.scheduleWithFixedDelay(
+                this::renew, 0, 1000 * ttlSeconds / RENEWALS_PER_TTL, TimeUnit.MILLISECONDS);
+        LockResponse _ = Futures.getUnchecked(holder.asyncLock().lock(request(name, lease)));
+        handOverNanos = Futures.transform(
+                contender.asyncLock().lock(request(name, contenderLease)), _ -> System.nanoTime(), Runnable::run);
+    }
+
+    private static LockRequest request(String name, long lease) {
+        return LockRequest.newBuilder()
+                .setName(ByteString.copyFromUtf8(name))
+                .setLease(lease)
+                .build();
+    }
+
+    private void renew() {
+        long now = System.nanoTime();
+        try (RenewalCall call = RenewalCall.open(holder)) {
+            if (call.renew(lease) > 0) {
+                sentNanos = now;
+            }
+        } catch (StatusRuntimeException e) {
+            if (e.getStatus().getCode() != Status.Code.UNAVAILABLE) { // clients retry that one
+                throw e;
+            }
+        }
+    }
+
+    /** Waits for the given time and fails if the second client gets the lock meanwhile. */
+    void assertHeldFor(Duration time) {
+        assertThat(handOverNanos).failsWithin(time).withThrowableOfType(TimeoutException.class);
+        assertThat(renewals).isNotDone();
+    }
+
+    /** Fails unless a renewal that was sent within the last TTL has been acknowledged. */
+    void assertRenewalsAreAcknowledged() {
+        assertThat(Duration.ofNanos(System.nanoTime() - sentNanos)).isLessThan(Duration.ofSeconds(ttlSeconds));
+    }
+
+    /** Stops renewing. The lock must change hands, but not within the TTL of the last acknowledged renewal. */
+    void assertExpiresAfterItsTtl() throws ExecutionException, InterruptedException, TimeoutException {
+        timer.close();
+        long handOver = handOverNanos.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+        assertThat(Duration.ofNanos(handOver - sentNanos)).isGreaterThanOrEqualTo(Duration.ofSeconds(ttlSeconds));
+    }
+
+    @Override
+    public void close() {
+        timer.shutdownNow();
+        handOverNanos.cancel(true);
+    }
+}

@@ -1,0 +1,150 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.lease;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.util.concurrent.ListenableFuture;
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.api.etcdserverpb.PutResponse;
+import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.testing.LocalCluster;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.RenewalCall;
+import java.net.URI;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.LongAdder;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** A holder that keeps renewing keeps its lock through stalls and write bursts, and loses it once it stops. */
+@Timeout(120)
+final class LeaseSafetyTest {
+    private static final int MEMBERS = 3;
+    private static final long TTL_SECONDS = 3;
+
+    /** Longer than the TTL plus the second that a new leader adds. */
+    private static final Duration FAULT = Duration.ofSeconds(5);
+
+    /** Long enough for an expiry to get through a queue of all the writes. */
+    private static final Duration BURST = Duration.ofSeconds(12);
+
+    private static final Duration PEER_DELAY = Duration.ofMillis(25);
+    private static final int WRITERS = 350;
+    private static final int VALUE_BYTES = 40_000;
+
+    private final LocalCluster cluster;
+    private final List<ApiClient> clients;
+    private final int leader;
+    private final int follower;
+    private final int other;
+
+    LeaseSafetyTest() throws StartFailure {
+        cluster = LocalCluster.start(MEMBERS);
+        clients = cluster.endpoints().stream().map(LeaseSafetyTest::connect).toList();
+        leader = cluster.leader();
+        follower = (leader + 1) % MEMBERS;
+        other = (leader + 2) % MEMBERS;
+    }
+
+    private static ApiClient connect(String endpoint) {
+        return new ApiClient(URI.create(endpoint).getAuthority());
+    }
+
+    @AfterEach
+    void stop() {
+        cluster.members().forEach(member -> member.disk().repair());
+        clients.forEach(ApiClient::close);
+        cluster.close();
+    }
+
+    private ContestedLock lockHeldThrough(int member) {
+        return new ContestedLock("lock" + member, TTL_SECONDS, clients.get(member), clients.get(other));
+    }
+
+    @Test
+    void a_holder_keeps_its_lock_while_the_disk_of_the_leader_stalls() throws Exception {
+        try (ContestedLock lock = lockHeldThrough(follower)) {
+            cluster.member(leader).disk().freeze();
+            lock.assertHeldFor(FAULT);
+            cluster.member(leader).disk().repair();
+            lock.assertHeldFor(Duration.ofSeconds(1));
+            lock.assertExpiresAfterItsTtl();
+        }
+    }
+
+    @Test
+    void a_holder_keeps_its_lock_while_the_disk_of_its_follower_stalls() {
+        try (ContestedLock lock = lockHeldThrough(follower)) {
+            cluster.member(follower).disk().freeze();
+            lock.assertHeldFor(FAULT);
+            lock.assertRenewalsAreAcknowledged();
+        }
+    }
+
+    @Test
+    void a_holder_keeps_its_lock_through_a_write_burst_between_distant_members() {
+        for (int from = 0; from < MEMBERS; from++) {
+            for (int to = 0; to < MEMBERS; to++) {
+                cluster.firewall().delay(from, to, PEER_DELAY);
+            }
+        }
+        AtomicBoolean writing = new AtomicBoolean(true);
+        LongAdder written = new LongAdder();
+        PutRequest put = ApiClient.putRequest("burst", ByteString.copyFrom(new byte[VALUE_BYTES]));
+        try (ContestedLock lock = lockHeldThrough(follower);
+                ApiClient writers = connect(cluster.member(leader).endpoint())) {
+            for (int i = 0; i < WRITERS; i++) {
+                keepWriting(writers, put, writing, written);
+            }
+            lock.assertHeldFor(BURST);
+            lock.assertRenewalsAreAcknowledged();
+        } finally {
+            writing.set(false);
+        }
+        assertThat(written.sum()).isPositive();
+    }
+
+    private static void keepWriting(ApiClient api, PutRequest put, AtomicBoolean writing, LongAdder written) {
+        ListenableFuture<PutResponse> response = api.asyncKv().put(put);
+        response.addListener(
+                () -> {
+                    if (response.state() == Future.State.SUCCESS) { // an overloaded server may time writes out
+                        written.increment();
+                    }
+                    if (writing.get()) {
+                        keepWriting(api, put, writing, written);
+                    }
+                },
+                ForkJoinPool.commonPool());
+    }
+
+    @Test
+    void a_leader_that_is_behind_does_not_renew_a_lease_whose_revocation_was_acknowledged() {
+        ApiClient atLeader = clients.get(leader);
+        var _ = clients.get(follower).revision();
+        try (RenewalCall renewals = RenewalCall.open(atLeader)) {
+            long lease = atLeader.grant(60);
+            cluster.member(leader).disk().freeze();
+            var _ = clients.get(follower)
+                    .lease()
+                    .leaseRevoke(LeaseRevokeRequest.newBuilder().setID(lease).build());
+            CompletableFuture<Long> ttl = CompletableFuture.supplyAsync(() -> renewals.renew(lease));
+            // Gives the leader the time to respond from its outdated state.
+            var _ = ttl.copy().completeOnTimeout(0L, 300, TimeUnit.MILLISECONDS).join();
+            cluster.member(leader).disk().repair();
+            assertThat(ttl.join()).isZero();
+        }
+    }
+}
