@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * All leases. The apply thread changes which there are and what is attached to them; any thread may look at them, and
  * on the leader extend them.
  *
- * <p>Lease time is measured by the <b>lease clock</b>. A new leader starts it at the highest timestamp in the log and
+ * <p>Lease time is measured by the <b>lease clock</b>. A new leader starts it at the highest applied timestamp and
  * advances it by its monotonic clock. It therefore stands still while there is no leader, and no wall clock moves it.
  */
 public final class Lessor {
@@ -28,8 +28,8 @@ public final class Lessor {
      * thread, a disk or a message is fast.
      *
      * 1. Every timestamp in the log is a reading of the lease clock that the leader of the entry's term took as it
-     *    appended the entry, so after the request was sent. Timestamps never decrease along the log, and the clock never
-     *    runs faster than real time. Hence a timestamp above T + TTL was read more than a TTL after T was.
+     *    appended the entry, so after the request was sent. Within a term timestamps never decrease along the log, and
+     *    the clock never runs faster than real time. Hence a timestamp above T + TTL was read more than a TTL after T.
      * 2. A grant or renewal is acknowledged once its entry is applied and has found the lease. The lease's recorded
      *    timestamp R is then at least the entry's.
      * 3. The leader expires a lease only after it has applied a timestamp above the deadline, which is at least R + TTL.

@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * Writes the leader's lease clock into the lease commands of every entry that is proposed, whichever member it comes
  * from. {@link Lessor} explains why. Thread-safe.
  *
- * <p>Such entries are stamped and proposed one at a time, so timestamps never decrease along the log. The thread that
+ * <p>Such entries are stamped and proposed one at a time, so a term's timestamps are in log order. The thread that
  * finds the queue empty drains it; a lock could deadlock with JRaft's.
  */
 final class TimestampingConsensus implements Consensus {

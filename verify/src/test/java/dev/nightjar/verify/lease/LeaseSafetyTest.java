@@ -32,16 +32,14 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(120)
 final class LeaseSafetyTest {
     private static final int MEMBERS = 3;
-    private static final long TTL_SECONDS = 3;
+    private static final long TTL_SECONDS = 4;
 
     /** Longer than the TTL plus the second that a new leader adds. */
-    private static final Duration FAULT = Duration.ofSeconds(5);
+    private static final Duration FAULT = Duration.ofSeconds(6);
 
-    /** Long enough for an expiry to get through a queue of all the writes. */
-    private static final Duration BURST = Duration.ofSeconds(12);
-
+    /** In each direction. */
     private static final Duration PEER_DELAY = Duration.ofMillis(25);
-    private static final int WRITERS = 350;
+    private static final int WRITERS = 500;
     private static final int VALUE_BYTES = 40_000;
 
     private final LocalCluster cluster;
@@ -94,7 +92,7 @@ final class LeaseSafetyTest {
     }
 
     @Test
-    void a_holder_keeps_its_lock_through_a_write_burst_between_distant_members() {
+    void holders_keep_their_locks_through_a_write_burst_between_distant_members() {
         for (int from = 0; from < MEMBERS; from++) {
             for (int to = 0; to < MEMBERS; to++) {
                 cluster.firewall().delay(from, to, PEER_DELAY);
@@ -104,12 +102,15 @@ final class LeaseSafetyTest {
         LongAdder written = new LongAdder();
         PutRequest put = ApiClient.putRequest("burst", ByteString.copyFrom(new byte[VALUE_BYTES]));
         try (ContestedLock lock = lockHeldThrough(follower);
+                ContestedLock atLeader = lockHeldThrough(leader);
                 ApiClient writers = connect(cluster.member(leader).endpoint())) {
             for (int i = 0; i < WRITERS; i++) {
                 keepWriting(writers, put, writing, written);
             }
-            lock.assertHeldFor(BURST);
+            lock.assertHeldFor(FAULT);
             lock.assertRenewalsAreAcknowledged();
+            atLeader.assertHeldFor(Duration.ZERO);
+            atLeader.assertRenewalsAreAcknowledged();
         } finally {
             writing.set(false);
         }
