@@ -47,7 +47,8 @@ public final class LeaseTimestamps {
      *     of their own last term; these get a timestamp that no lease has, so they have no effect.
      */
     public ByteBuffer stamp(long millis, boolean decidedHere) {
-        ByteBuffer copy = ByteBuffer.allocate(entry.remaining()).put(entry.duplicate()).flip();
+        ByteBuffer copy =
+                ByteBuffer.allocate(entry.remaining()).put(entry.duplicate()).flip();
         for (Field field : fields) {
             if (field.type() != CommandType.LEASE_EXPIRE) {
                 copy.putLong(field.position(), millis);

@@ -192,7 +192,10 @@ class LeaseTest {
             var _ = grant(id, 0);
         }
         var _ = revoke(2);
-        assertThat(state.apply(new LeaseRenewals(new long[] {3, 2, 1}, 700))).isInstanceOfSatisfying(Result.Renewed.class, renewed -> assertThat(renewed.ttlSeconds()).containsExactly(10, 0, 10));
+        assertThat(state.apply(new LeaseRenewals(new long[] {3, 2, 1}, 700)))
+                .isInstanceOfSatisfying(
+                        Result.Renewed.class,
+                        renewed -> assertThat(renewed.ttlSeconds()).containsExactly(10, 0, 10));
         assertThat(recorded()).isEqualTo(Map.of(1L, 700L, 3L, 700L, 4L, 0L));
     }
 

@@ -21,7 +21,8 @@ class LeaseTimestampsTest {
         CommandCodec.putCommand(out, CommandType.LEASE_GRANT, USER, new LeaseCommand(7, 60, millis).encode());
         byte[] renewals = new LeaseRenewals(new long[] {1, 2, 3}, millis).encode();
         CommandCodec.putCommand(out, CommandType.LEASE_RENEW, Caller.ANONYMOUS, renewals);
-        CommandCodec.putCommand(out, CommandType.LEASE_CLOCK, Caller.ANONYMOUS, new LeaseCommand(0, 0, millis).encode());
+        CommandCodec.putCommand(
+                out, CommandType.LEASE_CLOCK, Caller.ANONYMOUS, new LeaseCommand(0, 0, millis).encode());
         byte[] expiry = new LeaseCommand(8, 0, expiryMillis).encode();
         CommandCodec.putCommand(out, CommandType.LEASE_EXPIRE, Caller.ANONYMOUS, expiry);
         return out.flip().position(Long.BYTES);

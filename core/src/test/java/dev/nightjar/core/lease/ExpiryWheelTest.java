@@ -60,7 +60,8 @@ class ExpiryWheelTest {
         var _ = lease(1, 2);
         assertThat(wheel.hasLeasesBetween(0, 2000)).isFalse();
         assertThat(wheel.hasLeasesBetween(2000, 2000 + ExpiryWheel.SLOT_MILLIS)).isTrue();
-        assertThat(wheel.hasLeasesBetween(2000 + ExpiryWheel.SLOT_MILLIS, MINUTE)).isFalse();
+        assertThat(wheel.hasLeasesBetween(2000 + ExpiryWheel.SLOT_MILLIS, MINUTE))
+                .isFalse();
     }
 
     @Test

@@ -118,8 +118,8 @@ public final class VersionKeeper {
             }
         }
         return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
-                .thenRun(() ->
-                        decide(term, answers.stream().map(CompletableFuture::join).toList()))
+                .thenRun(() -> decide(
+                        term, answers.stream().map(CompletableFuture::join).toList()))
                 .whenComplete((_, silence) -> {
                     // Who cannot be reached may have any version: the next look may find it.
                     if (silence != null) {
@@ -151,6 +151,10 @@ public final class VersionKeeper {
 
     private void submit(long term, MinorVersion decided) {
         // Whether it got into the log, the next look sees.
-        node.submitAsLeader(term, CommandType.CLUSTER_VERSION, decided.toString().getBytes(StandardCharsets.US_ASCII), result -> {});
+        node.submitAsLeader(
+                term,
+                CommandType.CLUSTER_VERSION,
+                decided.toString().getBytes(StandardCharsets.US_ASCII),
+                result -> {});
     }
 }

@@ -83,11 +83,17 @@ final class NodeParts {
         this.batcher = new ProposalBatcher(
                 own, router::propose, System::nanoTime, files.reserve()::refuses, ProposalBatcher.bytesFor(heapBytes));
         this.leaderProposals = new LeaderProposals(timestamping, files.reserve()::refuses);
-        this.leaseKeeper = new LeaseKeeper(registries.lessor(), System::nanoTime, leaderProposals::propose, threads.ticker());
+        this.leaseKeeper =
+                new LeaseKeeper(registries.lessor(), System::nanoTime, leaderProposals::propose, threads.ticker());
         this.readBarrier = new ReadBarrier(consensus, settings.requestTimeout());
         this.queries = new PeerQueries(network);
         this.renewals = new RenewalRouter(
-                registries.lessor(), consensus::status, leaderProposals, queries, batcher::submit, settings.timing().election());
+                registries.lessor(),
+                consensus::status,
+                leaderProposals,
+                queries,
+                batcher::submit,
+                settings.timing().election());
         queries.serve(PeerQueries.Topic.RENEWALS, renewals::handle);
         this.readiness = new LearnerReadiness(consensus, queries, settings.requestTimeout());
         queries.serve(PeerQueries.Topic.LEARNER, readiness::answer);

@@ -120,7 +120,8 @@ class LeaseKeeperTest {
     void a_grant_that_is_applied_late_has_its_whole_ttl() {
         stall(13_000);
         lessor.grant(-1, 5, 0);
-        assertThat(lessor.remainingMillis(Objects.requireNonNull(lessor.find(-1)))).isEqualTo(5000);
+        assertThat(lessor.remainingMillis(Objects.requireNonNull(lessor.find(-1))))
+                .isEqualTo(5000);
     }
 
     @Test

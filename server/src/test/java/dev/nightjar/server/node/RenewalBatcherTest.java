@@ -25,7 +25,8 @@ class RenewalBatcherTest {
     private record Batch(long[] leases, Consumer<Result> then) {
         /** Each lease has a TTL of ten times its id. */
         void succeed() {
-            then.accept(new Result.Renewed(LongStream.of(leases).map(id -> 10 * id).toArray()));
+            then.accept(
+                    new Result.Renewed(LongStream.of(leases).map(id -> 10 * id).toArray()));
         }
     }
 

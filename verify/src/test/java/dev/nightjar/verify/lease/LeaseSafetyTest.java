@@ -39,6 +39,7 @@ final class LeaseSafetyTest {
 
     /** In each direction. */
     private static final Duration PEER_DELAY = Duration.ofMillis(25);
+
     private static final int WRITERS = 500;
     private static final int VALUE_BYTES = 40_000;
 
