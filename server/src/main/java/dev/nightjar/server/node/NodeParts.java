@@ -31,6 +31,8 @@ final class NodeParts {
     final WatchableStore watches;
     final Registries registries;
     final LeaseKeeper leaseKeeper;
+    final LeaderProposals leaderProposals;
+    final RenewalRouter renewals;
     final NodeEvents events;
     final StoreMaintenance maintenance;
     final Consensus consensus;
@@ -78,13 +80,24 @@ final class NodeParts {
                 registries.members(),
                 new NodeStateMachine(store, applier, own, events, threads.maintenance(), observer),
                 new EngineTransport(network));
-        this.router = new ProposalRouter(own, consensus, network, System::nanoTime, settings.requestTimeout());
+        Consensus timestamping = new TimestampingConsensus(consensus, registries.lessor());
+        this.router = new ProposalRouter(own, timestamping, network, System::nanoTime, settings.requestTimeout());
         network.serve(PeerLane.WRITES, router::forwarded);
         this.batcher = new ProposalBatcher(
                 own, router::propose, System::nanoTime, this::rejectsQueued, ProposalBatcher.bytesFor(heapBytes));
-        this.leaseKeeper = new LeaseKeeper(registries.lessor(), System::nanoTime, batcher::submit, threads.ticker());
+        this.leaderProposals = new LeaderProposals(timestamping, this::rejectsQueued);
+        this.leaseKeeper =
+                new LeaseKeeper(registries.lessor(), System::nanoTime, leaderProposals::propose, threads.ticker());
         this.readBarrier = new ReadBarrier(consensus, stopped::isDone, settings.requestTimeout());
         this.queries = new PeerQueries(network);
+        this.renewals = new RenewalRouter(
+                registries.lessor(),
+                consensus::status,
+                leaderProposals,
+                queries,
+                batcher::submit,
+                settings.timing().election());
+        queries.serve(PeerQueries.Topic.RENEWALS, renewals::handle);
         MemberId self = files.identity().memberId();
         this.watchdog = new Watchdog(
                 self,

@@ -30,6 +30,8 @@ public final class PeerQueries {
         COMPACTION_HASH(3),
         /** The version of the program. */
         VERSION(4),
+        /** Lease renewals for the leader to append. */
+        RENEWALS(5),
         /** A removal or promotion, for the leader to carry out. */
         VOTER_CHANGE(7),
         /** Whether the member has applied everything that was committed before the query. */
