@@ -350,6 +350,12 @@ public final class MvccStore implements AutoCloseable {
         written.records().cut();
     }
 
+    /** Begins a {@link #checkpoint} of exactly what is committed now. Between commit and begin. */
+    public RecordStore.PendingCheckpoint beginCheckpoint(Path directory) throws IOException {
+        cut();
+        return written.records().beginCheckpoint(directory);
+    }
+
     /**
      * Makes everything committed durable and gives the files back; what was not committed is forgotten. No write may be
      * running or follow; reads fail from now on.

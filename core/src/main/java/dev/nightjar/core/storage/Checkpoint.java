@@ -27,27 +27,24 @@ record Checkpoint(long endPosition, FrameInfo last) {
     private static final String COMPACTED = "compacted-revision";
 
     /**
-     * Makes a copy of all sealed segments at the beginning of a log, and of its image, by hard links.
+     * Hard-links all segments but the active one, and the image. The copy counts once it is {@link #complete}.
      *
-     * @param table of a log that is durable to its end
      * @param target an empty directory
      */
-    static void take(FileSystem files, SegmentTable table, Images images, Path target) throws IOException {
-        int shared = table.count() - 1;
-        while (!table.get(shared).isSealed()) {
-            shared--;
-        }
+    static Checkpoint link(FileSystem files, SegmentTable table, Images images, Path target) throws IOException {
+        int shared = table.count() - 2;
         for (int i = 0; i <= shared; i++) {
             Path path = table.get(i).path();
             files.link(target.resolve(String.valueOf(path.getFileName())), path);
         }
         images.link(target);
-        files.syncDirectory(target);
         FrameInfo last = table.get(shared + 1).header().before();
-        new Checkpoint(table.get(shared).endPosition(), last).write(files, target);
+        return new Checkpoint(table.get(shared).endPosition(), last);
     }
 
-    private void write(FileSystem files, Path directory) throws IOException {
+    /** Writes the manifest. The linked segments must be sealed and durable. */
+    void complete(FileSystem files, Path directory) throws IOException {
+        files.syncDirectory(directory);
         Map<String, String> values = new LinkedHashMap<>();
         values.put(END, HexFormat.of().toHexDigits(endPosition));
         values.put(APPLIED_INDEX, Long.toString(last.appliedIndex()));

@@ -13,7 +13,12 @@ public final class Checkpoints {
 
     /** The index of the consensus log's entry at which it ends, as its manifest says; its files are not checked. */
     public static long appliedIndexOf(FileSystem files, Path checkpoint) throws IOException {
-        return Checkpoint.read(files, checkpoint).last().appliedIndex();
+        return endOf(files, checkpoint).appliedIndex();
+    }
+
+    /** The state at its end, as its manifest says. */
+    public static FrameInfo endOf(FileSystem files, Path checkpoint) throws IOException {
+        return Checkpoint.read(files, checkpoint).last();
     }
 
     /**

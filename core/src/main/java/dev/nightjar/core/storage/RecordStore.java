@@ -79,6 +79,21 @@ public interface RecordStore extends AutoCloseable {
      */
     void checkpoint(Path directory) throws IOException;
 
+    /**
+     * Like {@link #checkpoint}, but fixes the content now and leaves the syncs to the result. Called by the apply thread
+     * right after {@link #cut}, the copy ends exactly there.
+     */
+    default PendingCheckpoint beginCheckpoint(Path directory) throws IOException {
+        checkpoint(directory);
+        return () -> {};
+    }
+
+    /** A checkpoint whose content is fixed. */
+    interface PendingCheckpoint {
+        /** Makes it durable and valid. Any thread. */
+        void complete() throws IOException;
+    }
+
     // ---- before the first begin
 
     /** What the owner has saved of its memory; null if there is nothing. The caller closes it. */

@@ -44,6 +44,9 @@ public final class SegmentLog implements RecordStore {
      */
     private long rowsBegunPlace;
 
+    /** Keeps a merge from replacing segments while a checkpoint links them, without waiting for a running sync. */
+    private final Object fileNamesLock = new Object();
+
     private final Packing packing;
     private final Images images;
     /** What the log was opened with; null later, or if there was none. */
@@ -215,11 +218,12 @@ public final class SegmentLog implements RecordStore {
 
     /** Gives a complete packed file its name and lets it take the place of the segments that it was made of. */
     void install(Segment packed, SegmentHeader header, List<Segment> run) throws IOException {
-        // A checkpoint must find either form.
         syncs.lock.lock();
         try {
             failure.requireRunning();
-            segments.install(packed, header, run);
+            synchronized (fileNamesLock) {
+                segments.install(packed, header, run);
+            }
         } finally {
             syncs.lock.unlock();
         }
@@ -275,16 +279,21 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public void checkpoint(Path target) throws IOException {
-        syncs.lock.lock();
-        try {
-            // The active segment has to be durable before the ones behind it are shared: else a crash would make one of
-            // them active again.
-            sync();
-            // From here on a failure is the copy's alone.
-            Checkpoint.take(options.files, segments.table(), images, target);
-        } finally {
-            syncs.lock.unlock();
+        beginCheckpoint(target).complete();
+    }
+
+    @Override
+    public PendingCheckpoint beginCheckpoint(Path target) throws IOException {
+        Checkpoint checkpoint;
+        synchronized (fileNamesLock) {
+            checkpoint = Checkpoint.link(options.files, table(), images, target);
         }
+        return () -> {
+            // Seals the linked segments. The active one has to be durable too: else a crash would make one of them
+            // active again.
+            sync();
+            checkpoint.complete(options.files, target);
+        };
     }
 
     // ---- before the first begin
