@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** What the log drives. All methods but {@link #checkSnapshot} are called on the one apply thread. */
+/** What the log drives. All methods but {@link #checkSnapshot} and {@link #lastApplied} are called on the one apply thread. */
 public interface StateMachine {
 
     /**
@@ -39,6 +39,24 @@ public interface StateMachine {
      * of the engine's own entries, a little above the last one that the snapshot's state machine had seen.
      */
     void loadSnapshot(Path directory, long lastIncludedIndex) throws IOException;
+
+    /**
+     * The last entry whose effects the state contains, including those applied before a restart. The member stops if its
+     * own log or a leader contradicts it. Any thread.
+     */
+    default Applied lastApplied() {
+        return new Applied(0, 0);
+    }
+
+    /** Index and term of an applied entry; both are 0 if nothing has been applied. */
+    record Applied(long index, long term) {
+        /** Whether no log can hold both this entry and the given one, since terms never decrease along a log. */
+        public boolean conflictsWith(long otherIndex, long otherTerm) {
+            return index > 0
+                    && otherTerm > 0
+                    && ((otherIndex <= index && otherTerm > term) || (otherIndex >= index && otherTerm < term));
+        }
+    }
 
     /** The leader or the term changed. */
     void leaderChanged(ConsensusStatus status);

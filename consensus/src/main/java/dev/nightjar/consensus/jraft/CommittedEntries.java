@@ -40,7 +40,7 @@ final class CommittedEntries implements StateMachine.Entries {
             proposal = null;
             return false;
         }
-        driver.handingOver(iterator.getIndex());
+        driver.handingOver(iterator.getIndex(), iterator.getTerm());
         proposal = iterator.done() instanceof ProposalClosure closure ? closure.deliver() : null;
         return true;
     }

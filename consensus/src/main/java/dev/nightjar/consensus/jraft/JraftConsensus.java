@@ -195,9 +195,13 @@ public final class JraftConsensus implements Consensus {
         OpeningLog.Opened found = opening.finish();
         SegmentedLog opened = found.log();
         log = opened;
-        ownLog.open(opened::lastIndex);
+        ownLog.open(opened::lastIndex, opened::lastTerm);
         vote.check(opened);
         SnapshotFiles.check(config.snapshotDirectory(), opened.firstIndex());
+        StateMachine.Applied applied = stateMachine.lastApplied();
+        long snapshotIndex = SnapshotFiles.newest(config.snapshotDirectory());
+        AppliedStateGuard.checkLog(applied, opened, snapshotIndex);
+        receiver.guardWith(new AppliedStateGuard(stateMachine::lastApplied, vote::getTerm, this::fail)::admits);
         long patience = config.timing().election().toMillis();
         CommitNews commitNews = new CommitNews(
                 (follower, news) -> {
@@ -207,8 +211,10 @@ public final class JraftConsensus implements Consensus {
                     var _ = barriers.next(); // which is a round of heartbeats
                 });
         MemberOptions options = EngineSettings.of(config, transport, commitNews, executor);
+        long minLastIndex = applied.index() > snapshotIndex ? applied.index() : 0;
         options.setServiceFactory(new StorageFactory(
-                new LogStorageAdapter(opened, found.configurations(), driver::failing, members, ownLog::grown),
+                new LogStorageAdapter(
+                        opened, found.configurations(), driver::failing, members, ownLog::grown, minLastIndex),
                 vote,
                 stateMachine));
         options.setFsm(driver);
@@ -250,6 +256,11 @@ public final class JraftConsensus implements Consensus {
      */
     private boolean takeHere(MemberId from, Runnable request) {
         return from.equals(driver.role().leader()) && node.tryHere(request);
+    }
+
+    private void fail(Throwable cause) {
+        driver.failing(cause);
+        executor.execute(() -> stop(cause)); // the caller may be an event loop that holds JRaft's lock
     }
 
     private void stop(Throwable cause) {

@@ -12,6 +12,7 @@ import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.error.LogEntryCorruptedException;
 import com.alipay.sofa.jraft.option.LogStorageOptions;
 import com.alipay.sofa.jraft.storage.LogStorage;
+import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.log.LogRecord;
 import dev.nightjar.consensus.log.SegmentedLog;
 import java.io.IOException;
@@ -38,6 +39,7 @@ final class LogStorageAdapter implements LogStorage {
     private final Consumer<Throwable> onFailure;
     private final MembersView members;
     private final Runnable onGrowth;
+    private final long appliedAtStart;
 
     /** The last one appended: the engine asks for it again before it sends or takes the next. */
     private volatile @Nullable Newest newest;
@@ -51,13 +53,16 @@ final class LogStorageAdapter implements LogStorage {
      * @param configurations the configuration entries that were found in it
      * @param members is told of configurations
      * @param onGrowth called when there are more entries
+     * @param appliedAtStart entries up to this index must never be truncated; JRaft protects only those it applied itself
      */
     LogStorageAdapter(
             SegmentedLog log,
             List<LogEntry> configurations,
             Consumer<Throwable> onFailure,
             MembersView members,
-            Runnable onGrowth) {
+            Runnable onGrowth,
+            long appliedAtStart) {
+        this.appliedAtStart = appliedAtStart;
         this.onGrowth = onGrowth;
         this.log = log;
         this.members = members;
@@ -152,7 +157,13 @@ final class LogStorageAdapter implements LogStorage {
     public boolean truncateSuffix(long lastIndexKept) {
         members.truncated(lastIndexKept);
         newest = null;
-        return succeeds(() -> log.truncateSuffix(lastIndexKept));
+        return succeeds(() -> {
+            if (lastIndexKept < appliedAtStart) {
+                throw new LostStateException("the leader replaces the entries after " + lastIndexKept + ", but entry "
+                        + appliedAtStart + " was applied: they have different histories");
+            }
+            log.truncateSuffix(lastIndexKept);
+        });
     }
 
     @Override

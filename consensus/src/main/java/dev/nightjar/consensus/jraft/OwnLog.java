@@ -10,7 +10,8 @@ import java.util.function.LongSupplier;
 /**
  * Lets the apply thread wait until this member's own log has an entry on the disk. An entry counts as soon as a majority
  * has it, which on a member with a slow disk may be sooner. If such an entry was applied, and then the power failed, the
- * state machine could have kept what the log has lost.
+ * state machine could have kept what the log has lost. The term matters too: the disk may still hold a deposed leader's
+ * entry at that index.
  */
 final class OwnLog {
     /** How soon a failure is noticed. */
@@ -18,8 +19,11 @@ final class OwnLog {
 
     private volatile LongSupplier lastIndex = () -> Long.MAX_VALUE;
 
+    private volatile LongSupplier lastTerm = () -> Long.MAX_VALUE;
+
     /** Sets, before the engine starts, how far the log is durable. */
-    void open(LongSupplier newLastIndex) {
+    void open(LongSupplier newLastIndex, LongSupplier newLastTerm) {
+        lastTerm = newLastTerm;
         lastIndex = newLastIndex;
     }
 
@@ -33,13 +37,13 @@ final class OwnLog {
      *
      * @throws IllegalStateException if that will never be, as the log has failed
      */
-    void await(long index, BooleanSupplier failed) {
-        if (!isMissing(index)) {
+    void await(long index, long term, BooleanSupplier failed) {
+        if (!isMissing(index, term)) {
             return;
         }
         boolean interrupted = false;
         synchronized (this) {
-            while (isMissing(index)) {
+            while (isMissing(index, term)) {
                 if (failed.getAsBoolean()) {
                     throw new IllegalStateException("entry " + index + " did not get into the log");
                 }
@@ -55,7 +59,7 @@ final class OwnLog {
         }
     }
 
-    private boolean isMissing(long index) {
-        return lastIndex.getAsLong() < index;
+    private boolean isMissing(long index, long term) {
+        return lastTerm.getAsLong() < term || lastIndex.getAsLong() < index;
     }
 }

@@ -34,6 +34,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -72,6 +73,7 @@ final class RequestReceiver implements Transport.Receiver {
     private volatile @Nullable RaftServerService engine;
     private volatile Shortcut shortcut = (_, _) -> false;
     private volatile Consumer<MemberId> obituaries = _ -> {};
+    private volatile Predicate<Message> guard = _ -> true;
 
     /** Takes a request on the transport's thread, if that does not hold it up. */
     interface Shortcut {
@@ -99,6 +101,11 @@ final class RequestReceiver implements Transport.Receiver {
         shortcut = newShortcut;
         obituaries = newObituaries;
         engine = newEngine;
+    }
+
+    /** Sets a check that every request must pass before JRaft sees it. */
+    void guardWith(Predicate<Message> newGuard) {
+        guard = newGuard;
     }
 
     /** Closes the door. */
@@ -173,6 +180,9 @@ final class RequestReceiver implements Transport.Receiver {
 
     /** Returns the response, or null if it comes through {@code answer} later. */
     private @Nullable Message dispatch(RaftServerService engine, MemberId from, Message message, Answer answer) {
+        if (!guard.test(message)) {
+            return refusal(RaftError.EHOSTDOWN, "the request conflicts with the applied state");
+        }
         RpcRequestClosure done = new RpcRequestClosure(answer);
         return switch (message) {
             case AppendEntriesRequest request -> {

@@ -11,6 +11,7 @@ import com.alipay.sofa.jraft.storage.snapshot.Snapshot;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotMetaTable;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
+import dev.nightjar.consensus.LostStateException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -80,7 +81,7 @@ final class SnapshotFiles {
     static void check(Path directory, long firstIndex) throws IOException {
         long newest = newest(directory);
         if (newest < firstIndex - 1) {
-            throw new IOException("the log begins with entry " + firstIndex + ", but " + directory
+            throw new LostStateException("the log begins with entry " + firstIndex + ", but " + directory
                     + " holds no snapshot of the entries before");
         }
         if (newest == 0) {

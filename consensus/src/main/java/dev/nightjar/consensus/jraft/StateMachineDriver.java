@@ -133,8 +133,8 @@ final class StateMachineDriver implements StateMachine {
     }
 
     /** The state machine is about to see an entry. */
-    void handingOver(long index) {
-        ownLog.await(index, () -> failure.get() != null);
+    void handingOver(long index, long term) {
+        ownLog.await(index, term, () -> failure.get() != null);
         committedIndex = index;
     }
 

@@ -11,6 +11,7 @@ import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.option.RaftMetaStorageOptions;
 import com.alipay.sofa.jraft.storage.RaftMetaStorage;
+import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.log.SegmentedLog;
 import dev.nightjar.consensus.log.StateFile;
 import java.io.IOException;
@@ -31,7 +32,7 @@ final class VoteStorage implements RaftMetaStorage {
     private final StateFile file;
     private final Consumer<Throwable> onFailure;
     private boolean found;
-    private long term;
+    private volatile long term;
     private PeerId votedFor = PeerId.emptyPeer();
     private @Nullable NodeImpl node;
 
@@ -66,11 +67,12 @@ final class VoteStorage implements RaftMetaStorage {
      */
     void check(SegmentedLog log) throws IOException {
         if (!found && (log.firstIndex() > 1 || log.recoveredTerm() > 0)) {
-            throw new IOException(file.describe() + " is missing, but there is a log that this member has voted for");
+            throw new LostStateException(
+                    file.describe() + " is missing, but there is a log that this member has voted for");
         }
         if (log.recoveredTerm() > term) {
-            throw new IOException(file.describe() + " is of term " + term + ", but the log holds entries of term "
-                    + log.recoveredTerm());
+            throw new LostStateException(file.describe() + " is of term " + term
+                    + ", but the log holds entries of term " + log.recoveredTerm());
         }
     }
 

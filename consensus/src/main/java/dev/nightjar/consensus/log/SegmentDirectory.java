@@ -19,9 +19,14 @@ import org.jspecify.annotations.Nullable;
  * names the generation that counts and the first index. A reset makes the new generation's segment, then replaces
  * {@code first}, then removes the old segments: whenever a crash comes, exactly one generation counts, and the files of
  * every other one are left-overs.
+ *
+ * <p>The state file {@code last} names the newest segment that may hold entries, so that its loss is detected. It moves
+ * forward after a segment is created and before an entry is written to it, and backward before segments are removed. It
+ * therefore never names a segment that a crash could leave missing. Logs of earlier versions get it with their next entry.
  */
 final class SegmentDirectory {
     private static final String FIRST = "first";
+    private static final String LAST = "last";
     private static final String UNFINISHED = "new.tmp";
 
     /** Of four mebibytes each with the usual segments. */
@@ -29,17 +34,27 @@ final class SegmentDirectory {
 
     private final LogFiles files;
     private final StateFile first;
+    private final StateFile last;
     private final LogOptions options;
     private final SegmentPreparer preparer;
     private final List<Segment> opened = new ArrayList<>();
     private long generation;
     private long firstIndex;
 
+    /** The content of {@link #last}, or null if there is no such file. */
+    private @Nullable SegmentHeader recordedLast;
+
     SegmentDirectory(LogFiles files, LogOptions options, SegmentPreparer preparer) {
         this.files = files;
         this.options = options;
         this.preparer = preparer;
         this.first = new StateFile(files, FIRST, options.sync());
+        this.last = new StateFile(files, LAST, options.sync());
+    }
+
+    /** Whether a file of this name shows that its directory holds a log. */
+    static boolean isLogFile(String name) {
+        return name.equals(FIRST) || SegmentHeader.isSegmentName(name);
     }
 
     /** The first index that counts. */
@@ -51,7 +66,11 @@ final class SegmentDirectory {
     List<Segment> open() throws IOException {
         byte @Nullable [] state = first.read();
         List<Segment> found = openAll();
+        recordedLast = readLast();
         if (state == null) {
+            if (recordedLast != null && found.isEmpty()) {
+                throw new LogCorruptException(files.describe(FIRST), 0, "the file and all segments are missing");
+            }
             return List.of(openFresh(found));
         }
         ByteBuffer content = ByteBuffer.wrap(state);
@@ -60,6 +79,7 @@ final class SegmentDirectory {
         }
         generation = content.getLong();
         firstIndex = content.getLong();
+        requireLast(found);
         List<Segment> current = new ArrayList<>();
         for (Segment segment : found) {
             if (segment.header.generation() == generation) {
@@ -76,6 +96,51 @@ final class SegmentDirectory {
                     files.describe(FIRST), 0, "the segment with entry " + firstIndex + " is missing");
         }
         return current;
+    }
+
+    private @Nullable SegmentHeader readLast() throws IOException {
+        byte @Nullable [] state = last.read();
+        if (state == null) {
+            return null;
+        }
+        if (state.length != 16) {
+            throw new LogCorruptException(files.describe(LAST), 0, "unexpected content");
+        }
+        ByteBuffer content = ByteBuffer.wrap(state);
+        return new SegmentHeader(content.getLong(), content.getLong());
+    }
+
+    /** The recorded segment itself may be gone if a later one exists: a reset or a prefix truncation removed it. */
+    private void requireLast(List<Segment> found) throws LogCorruptException {
+        SegmentHeader expected = recordedLast;
+        if (expected == null || expected.generation() < generation) {
+            return;
+        }
+        for (Segment segment : found) {
+            if (segment.header.generation() == generation && segment.firstIndex() >= expected.firstIndex()) {
+                return;
+            }
+        }
+        throw new LogCorruptException(
+                files.describe(expected.fileName()),
+                0,
+                "the newest segment, with the entries from " + expected.firstIndex() + " on, is missing");
+    }
+
+    /** Records, durably, that the log extends at least to this segment. */
+    void recordLast(Segment segment) throws IOException {
+        SegmentHeader header = segment.header;
+        SegmentHeader recorded = recordedLast;
+        // Not equals(): bootstrapping a record's generated methods would slow down the start.
+        if (recorded == null
+                || recorded.generation() != header.generation()
+                || recorded.firstIndex() != header.firstIndex()) {
+            last.write(ByteBuffer.allocate(16)
+                    .putLong(header.generation())
+                    .putLong(header.firstIndex())
+                    .array());
+            recordedLast = header;
+        }
     }
 
     private Segment openFresh(List<Segment> found) throws IOException {

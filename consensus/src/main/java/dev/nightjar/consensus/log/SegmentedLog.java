@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -42,6 +43,7 @@ public final class SegmentedLog implements Closeable {
 
     private volatile long firstIndex;
     private final long recoveredTerm;
+    private volatile long lastTerm;
     private volatile @Nullable Throwable failure;
 
     /** The removals on the helper, one after another. */
@@ -55,6 +57,7 @@ public final class SegmentedLog implements Closeable {
         this.helper = options.helper();
         this.segments = recovered.segments().toArray(new Segment[0]);
         this.recoveredTerm = recovered.lastTerm();
+        this.lastTerm = recovered.lastTerm();
         this.firstIndex = directory.firstIndex();
     }
 
@@ -79,6 +82,11 @@ public final class SegmentedLog implements Closeable {
                 directory.closeOpened();
             }
         }
+    }
+
+    /** Whether a directory with files of these names holds a log, complete or not. */
+    public static boolean existsAmong(Collection<String> names) {
+        return names.stream().anyMatch(SegmentDirectory::isLogFile);
     }
 
     /** The files of a log that is only looked at; {@code repairs} hears of what would be cut or removed. */
@@ -133,6 +141,11 @@ public final class SegmentedLog implements Closeable {
         return recoveredTerm;
     }
 
+    /** The term of the entry that was appended last; not lowered by truncation. */
+    public long lastTerm() {
+        return lastTerm;
+    }
+
     /** Reads an entry, or returns null if the log does not hold it. */
     public @Nullable LogRecord read(long index) throws IOException {
         Segment[] all = segments;
@@ -163,6 +176,7 @@ public final class SegmentedLog implements Closeable {
         change(() -> {
             Segment tail = tail();
             long next = tail.lastIndex() + 1;
+            directory.recordLast(tail);
             writer.begin(tail.endOffset());
             for (LogRecord entry : entries) {
                 if (entry.index() != next++) {
@@ -172,11 +186,15 @@ public final class SegmentedLog implements Closeable {
                         writer.position(), RecordFormat.sizeOf(entry.payload().remaining()))) {
                     writer.finish(tail);
                     tail = roll(tail);
+                    directory.recordLast(tail);
                     writer.begin(tail.endOffset());
                 }
                 writer.add(tail, entry);
             }
             writer.finish(tail);
+            if (!entries.isEmpty()) {
+                lastTerm = entries.getLast().term();
+            }
             if (tail.endOffset() > tail.limitBytes() / 2) {
                 directory.prepareNext(tail.limitBytes());
             }
@@ -234,6 +252,7 @@ public final class SegmentedLog implements Closeable {
             List<Segment> kept = new ArrayList<>(List.of(segments));
             while (kept.size() > 1 && kept.getLast().firstIndex() > index) {
                 Segment removed = kept.removeLast();
+                directory.recordLast(kept.getLast());
                 segments = kept.toArray(new Segment[0]);
                 readAhead.forget(removed);
                 directory.remove(removed);

@@ -15,16 +15,17 @@ import org.junit.jupiter.api.Test;
 
 class OwnLogTest {
     private final AtomicLong end = new AtomicLong(5);
+    private final AtomicLong lastTerm = new AtomicLong(2);
     private final AtomicBoolean failed = new AtomicBoolean();
     private final CompletableFuture<Void> waiting = new CompletableFuture<>();
     private final OwnLog log = new OwnLog();
 
     OwnLogTest() {
-        log.open(end::get);
+        log.open(end::get, lastTerm::get);
     }
 
     private CompletableFuture<Void> await(long index) {
-        return CompletableFuture.runAsync(() -> log.await(index, () -> {
+        return CompletableFuture.runAsync(() -> log.await(index, 2, () -> {
             waiting.complete(null);
             return failed.get();
         }));
@@ -32,7 +33,7 @@ class OwnLogTest {
 
     @Test
     void an_entry_that_is_there_is_not_waited_for() {
-        log.await(5, () -> true);
+        log.await(5, 2, () -> true);
     }
 
     @Test
@@ -43,6 +44,17 @@ class OwnLogTest {
         log.grown();
         assertThat(applied).isNotDone();
         end.set(7);
+        log.grown();
+        applied.get(60, TimeUnit.SECONDS);
+    }
+
+    @Test
+    void a_deposed_leaders_entry_at_that_index_does_not_count() throws Exception {
+        lastTerm.set(1);
+        CompletableFuture<Void> applied = await(4);
+        waiting.get(60, TimeUnit.SECONDS);
+        assertThat(applied).isNotDone();
+        lastTerm.set(2);
         log.grown();
         applied.get(60, TimeUnit.SECONDS);
     }

@@ -195,9 +195,26 @@ class TornTailTest {
         HostileFiles withoutMiddle = files.afterKill();
         withoutMiddle.lose(names.get(1));
         assertThatThrownBy(() -> Logs.open(withoutMiddle)).isInstanceOf(LogCorruptException.class);
+        HostileFiles withoutNewest = files.afterKill();
+        withoutNewest.lose(names.getLast());
+        assertThatThrownBy(() -> Logs.open(withoutNewest))
+                .isInstanceOf(LogCorruptException.class)
+                .hasMessageContainingAll(names.getLast(), "the newest segment");
+        withoutNewest.lose(names.get(1));
+        assertThatThrownBy(() -> Logs.open(withoutNewest)).isInstanceOf(LogCorruptException.class);
         HostileFiles withoutState = files.afterKill();
         withoutState.lose("first");
         assertThatThrownBy(() -> Logs.open(withoutState)).isInstanceOf(LogCorruptException.class);
+    }
+
+    @Test
+    void a_log_without_a_record_of_its_newest_segment_opens_and_gets_one() throws Exception {
+        files.lose("last");
+        try (SegmentedLog log = Logs.open(files)) {
+            Logs.assertHolds(log, 1, LAST);
+            log.append(Logs.group(LAST + 1, 1, 1));
+        }
+        assertThat(files.list()).contains("last");
     }
 
     @Test
