@@ -10,6 +10,7 @@ import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.peer.AddressBook;
+import dev.nightjar.server.peer.Handshake;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -32,6 +33,7 @@ final class MemberAddresses implements AddressBook {
     private final List<ServerUrl> own;
     private final Map<MemberId, List<ServerUrl>> heard = new ConcurrentHashMap<>();
     private volatile @Nullable MemberRegistry registry;
+    private volatile @Nullable Handshake handshake;
     private volatile Predicate<MemberId> takesPart = _ -> true;
 
     /**
@@ -121,5 +123,15 @@ final class MemberAddresses implements AddressBook {
     public boolean isRemoved(MemberId member) {
         MemberRegistry replicated = registry;
         return replicated != null && replicated.removed().containsKey(member.value()) && !takesPart.test(member);
+    }
+
+    /** Allows peer connections from now on. */
+    void connectWith(Handshake check) {
+        handshake = check;
+    }
+
+    @Override
+    public @Nullable Handshake handshake() {
+        return handshake;
     }
 }

@@ -26,7 +26,7 @@ final class NewMember {
                 FoundingMember.make(member.dataDir(), member.walDir(), bootstrap.identity(), bootstrap.members());
             }
             if (config.cluster().forceNew() && Identity.isIn(member.dataDir())) {
-                ForcedMember.make(member.dataDir());
+                ForcedMember.make(member.dataDir(), member.walDir());
             }
             return bootstrap;
         } catch (BootstrapException | UnusableFilesException e) {

@@ -18,6 +18,7 @@ import dev.nightjar.server.http.HttpFrontend;
 import dev.nightjar.server.http.MonitoringPages;
 import dev.nightjar.server.http.PeerFrontend;
 import dev.nightjar.server.node.MemberDisk;
+import dev.nightjar.server.node.MemberLostException;
 import dev.nightjar.server.node.MemberRemovedException;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.NodeObservers;
@@ -153,6 +154,7 @@ public final class Nightjar implements AutoCloseable {
                     observers(metrics, slow, tokens));
             undo.push(node::close);
             addresses.follow(node.members(), node::needs);
+            allowPeersUnlessForced(config, bootstrap, addresses, node);
             node.every(TOKEN_CARE, tokens::maintain);
             MemberChecks checks = new MemberChecks(config, node);
             PeerPort peers = PeerPort.open(config, loops, peerPages(node, checks), network);
@@ -168,6 +170,7 @@ public final class Nightjar implements AutoCloseable {
             WireServer metricsPort = HttpPort.open(config, loops, config.http().metricsUrls(), monitoring, budget);
             undo.push(metricsPort::stopListening);
             awaitPublished(node);
+            addresses.connectWith(node.handshake());
             HeaderWriter headers = new HeaderWriter(
                     node.identity().clusterId(), node.identity().memberId().value(), node::term);
             Traces traces = Traces.start(config.monitoring().tracing());
@@ -194,6 +197,14 @@ public final class Nightjar implements AutoCloseable {
             if (interrupted) {
                 Thread.currentThread().interrupt();
             }
+        }
+    }
+
+    /** A forced member needs no peers, and must not hear from the old ones before it has removed them. */
+    private static void allowPeersUnlessForced(
+            ServerConfig config, Bootstrap bootstrap, MemberAddresses addresses, Node node) {
+        if (!config.cluster().forceNew() || !bootstrap.members().isEmpty()) {
+            addresses.connectWith(node.handshake());
         }
     }
 
@@ -277,7 +288,8 @@ public final class Nightjar implements AutoCloseable {
         if (!published.isDone()) {
             Throwable reason = node.stopped().join();
             String message = String.valueOf(reason.getMessage());
-            throw new StartFailure(reason instanceof MemberRemovedException ? message : "the log failed: " + message);
+            boolean explained = reason instanceof MemberRemovedException || reason instanceof MemberLostException;
+            throw new StartFailure(explained ? message : "the log failed: " + message);
         }
     }
 

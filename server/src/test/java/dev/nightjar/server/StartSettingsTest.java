@@ -80,20 +80,6 @@ final class StartSettingsTest {
     }
 
     @Test
-    void the_log_may_be_in_a_directory_of_its_own_also_when_nobody_says_so_any_more() throws Exception {
-        Path wal = directory.resolve("disk");
-        start(Map.of("wal-dir", wal.toString())).close();
-        assertThat(wal).isNotEmptyDirectory();
-
-        start(Map.of()).close();
-
-        assertThatThrownBy(
-                        () -> start(Map.of("wal-dir", directory.resolve("other").toString())))
-                .isInstanceOf(StartFailure.class)
-                .hasMessageStartingWith("the log of this member is in " + wal);
-    }
-
-    @Test
     void a_member_is_defragmented_at_the_start_if_that_frees_enough() throws Exception {
         try (Nightjar server = start(Map.of())) {
             ManagedChannel channel = NettyChannelBuilder.forAddress(

@@ -50,6 +50,7 @@ final class ExistingCluster {
         if (!found.isNightjar()) {
             throw new BootstrapException("incompatible with current running cluster: its members are not Nightjar's");
         }
+        found.requireNeverStarted(self);
         return new Bootstrap(new Identity(found.id(), self), List.of(), found.members());
     }
 

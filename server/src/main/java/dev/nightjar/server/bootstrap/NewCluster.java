@@ -16,7 +16,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The beginnings of the members that found a cluster. Each has the same list and makes the same ids of it, so they need
@@ -46,7 +45,8 @@ public final class NewCluster {
 
     /**
      * The same for a member that is about to start: the list has to fit it, and it must not have been in the cluster
-     * before. One that has lost its data could vote a second time.
+     * before. One that has lost its data could vote a second time. If no peer responds now, the peer handshake
+     * detects that later.
      */
     static Bootstrap begin(ServerConfig config, InitialCluster cluster, HostResolver hosts)
             throws ConfigException, BootstrapException {
@@ -54,17 +54,11 @@ public final class NewCluster {
         cluster.checkMember(name, config.peer().advertiseUrls(), hosts);
         Bootstrap bootstrap = of(cluster, name);
         List<ServerUrl> others = cluster.urlsOfOthers(name);
-        if (!others.isEmpty()) {
-            requireNew(bootstrap.identity().memberId(), new RunningMembers(config.peer()).ask(others, ANSWER_LIMIT));
+        RunningMembers.Cluster found =
+                others.isEmpty() ? null : new RunningMembers(config.peer()).ask(others, ANSWER_LIMIT);
+        if (found != null) {
+            found.requireNeverStarted(bootstrap.identity().memberId());
         }
         return bootstrap;
-    }
-
-    private static void requireNew(MemberId self, RunningMembers.@Nullable Cluster found) throws BootstrapException {
-        if (found != null
-                && found.members().stream()
-                        .anyMatch(member -> member.getID() == self.value() && member.getClientURLsCount() > 0)) {
-            throw new BootstrapException("member " + self + " has already been bootstrapped");
-        }
     }
 }

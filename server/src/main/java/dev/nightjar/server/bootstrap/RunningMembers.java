@@ -8,9 +8,11 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.http.PeerFrontend;
+import dev.nightjar.server.node.MemberLostException;
 import dev.nightjar.server.security.TlsEndpoint;
 import dev.nightjar.server.security.TlsFilesException;
 import dev.nightjar.wire.EventLoops;
@@ -49,7 +51,16 @@ record RunningMembers(ServerConfig.Peer peer) {
      * @param members ascending by id
      * @param isNightjar whether a Nightjar has answered
      */
-    record Cluster(long id, List<Member> members, boolean isNightjar) {}
+    record Cluster(long id, List<Member> members, boolean isNightjar) {
+        /** Refuses an ID that has served before, as a member without data is about to take it. */
+        void requireNeverStarted(MemberId self) throws BootstrapException {
+            if (members.stream()
+                    .anyMatch(member -> member.getID() == self.value() && member.getClientURLsCount() > 0)) {
+                throw new BootstrapException(MemberLostException.withInstructions(
+                        "member " + self + " has already been bootstrapped, but its data directory is empty"));
+            }
+        }
+    }
 
     /**
      * Asks one after another until there is an answer; null if nobody has one.

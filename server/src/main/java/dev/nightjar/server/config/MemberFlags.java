@@ -29,7 +29,7 @@ final class MemberFlags {
             FlagType.STRING,
             "",
             "Directory for the files of the log, for example on a disk of its own; if empty, in the data"
-                    + " directory. It holds for a new member, which keeps a link to it.");
+                    + " directory. Needed at every start. The log may be moved while the member is stopped.");
     static final Flag<List<ServerUrl>> LISTEN_PEER_URLS = new Flag<>(
             MEMBER, "listen-peer-urls", FlagType.URLS, "http://localhost:2380", "Where to listen for other members.");
     static final Flag<List<ServerUrl>> LISTEN_CLIENT_URLS = new Flag<>(

@@ -81,7 +81,7 @@ final class StoreVerification {
     }
 
     /** What each of them cannot tell: whether one is missing, or older, in a copy that was made in part. */
-    private void together(long storeEnd, @Nullable LogCheck log, long snapshotEnd) {
+    private void together(long storeEnd, @Nullable LogCheck log, long snapshotEnd) throws IOException {
         if (storeEnd > 0 && log == null) {
             missing(member.wal(), "missing, though the store holds what its entry " + storeEnd + " wrote");
         } else if (storeEnd < snapshotEnd) {

@@ -30,13 +30,15 @@ import org.slf4j.LoggerFactory;
  * The files of a member:
  *
  * <pre>
- *   wal/     the consensus log
+ *   wal/     the consensus log, unless --wal-dir names another directory
  *   store/   the keys: segments
  *   snap/    consensus snapshots: hard links
  *   reserve  room for the day when the disk is full
  *   fixtures certificates that were made for ports without one
  *   LOCK     held for as long as a process uses the directory
  *   format   the version of this layout, and whose files these are
+ *   owner    ties log, store and snapshots to this directory, see {@link Ownership}
+ *   peers    what this member knows of its own and its peers' runs, see {@link PeerLedger}
  *   founding there while the files of a new member are made, see {@link FoundingMember}
  * </pre>
  *
@@ -51,6 +53,8 @@ final class DataDirectory implements AutoCloseable {
     private static final int NAMES_TOLD = 5;
 
     private static final String FORMAT_TEMPORARY = "format.tmp";
+    private static final Set<String> TEMPORARY_NAMES =
+            Set.of(FORMAT_TEMPORARY, OwnerFile.NAME + ".tmp", PeerLedger.NAME + ".tmp");
     static final String FORMAT_FILE = "format";
     static final String LOCK = "LOCK";
     static final String WAL = "wal";
@@ -63,15 +67,27 @@ final class DataDirectory implements AutoCloseable {
     /** In the root of a fresh volume, which is often mounted right at the data directory. */
     static final String FILE_SYSTEMS_OWN = "lost+found";
 
-    private static final Set<String> OWN_NAMES =
-            Set.of(WAL, STORE, SNAP, RESERVE, FOUNDING, FIXTURES, LOCK, FORMAT_FILE, FILE_SYSTEMS_OWN);
+    private static final Set<String> OWN_NAMES = Set.of(
+            WAL,
+            STORE,
+            SNAP,
+            RESERVE,
+            FOUNDING,
+            FIXTURES,
+            LOCK,
+            FORMAT_FILE,
+            FILE_SYSTEMS_OWN,
+            OwnerFile.NAME,
+            PeerLedger.NAME);
 
     private final Path root;
     private final Identity identity;
     private final FileChannel lockFile;
     private final FileLock lock;
+    private final Ownership ownership;
 
-    private DataDirectory(Path root, Identity identity, FileChannel lockFile, FileLock lock) {
+    private DataDirectory(Path root, Identity identity, FileChannel lockFile, FileLock lock, Ownership ownership) {
+        this.ownership = ownership;
         this.root = root;
         this.identity = identity;
         this.lockFile = lockFile;
@@ -81,17 +97,19 @@ final class DataDirectory implements AutoCloseable {
     /**
      * Takes a directory, creating it if needed.
      *
+     * @param logDirectory {@code --wal-dir}, or null for the default
      * @param whenFresh who the member is if the directory is new
      * @throws UnusableFilesException if it belongs to something else or is in use
      */
-    static DataDirectory open(Path root, Identity whenFresh) throws UnusableFilesException {
+    static DataDirectory open(Path root, @Nullable Path logDirectory, Identity whenFresh)
+            throws UnusableFilesException {
         try {
             create(root);
-            refuseForeign(root, names(root));
+            refuseForeign(root, namesBesideLog(root, logDirectory));
             FileChannel lockFile =
                     OwnerOnlyFiles.open(root.resolve(LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
             try {
-                return open(root, whenFresh, lockFile);
+                return open(root, logDirectory, whenFresh, lockFile);
             } catch (IOException | UnusableFilesException e) {
                 lockFile.close();
                 throw e;
@@ -108,27 +126,34 @@ final class DataDirectory implements AutoCloseable {
         }
     }
 
-    private static DataDirectory open(Path root, Identity whenFresh, FileChannel lockFile)
+    private static DataDirectory open(Path root, @Nullable Path logDirectory, Identity whenFresh, FileChannel lockFile)
             throws IOException, UnusableFilesException {
         FileLock lock = tryLock(lockFile);
         if (lock == null) {
             throw new UnusableFilesException("the data directory " + root + " is used by another process");
         }
         if (!Files.exists(root.resolve(FORMAT_FILE))) {
+            Ownership.requireUnused(root, logDirectory);
             writeFormat(root, whenFresh);
         }
-        warnOfStrangers(root, names(root));
+        warnOfStrangers(root, namesBesideLog(root, logDirectory));
         Identity identity = readFormat(root);
-        restrictExisting(root);
-        return new DataDirectory(root, identity, lockFile, lock);
+        Ownership ownership = Ownership.acquire(root, logDirectory, identity);
+        restrictExisting(root, ownership.wal());
+        return new DataDirectory(root, identity, lockFile, lock, ownership);
     }
 
     /**
-     * Makes files owner-only that an earlier version, or a copy, left accessible to others. The data directory and the
-     * target of a link, such as {@code --wal-dir}, belong to the operator and keep their modes.
+     * Makes files owner-only that an earlier version, or a copy, left accessible to others. The data directory,
+     * {@code --wal-dir} and the target of a link belong to the operator and keep their modes.
      */
-    private static void restrictExisting(Path root) {
+    private static void restrictExisting(Path root, Path wal) {
         IOException failure = null;
+        try {
+            restrictChildren(wal);
+        } catch (IOException e) {
+            failure = e;
+        }
         for (String name : OWN_NAMES) {
             Path entry = root.resolve(name);
             try {
@@ -153,11 +178,15 @@ final class DataDirectory implements AutoCloseable {
         }
         OwnerOnlyFiles.restrict(path);
         if (Files.isDirectory(path)) {
-            for (String name : names(path)) {
-                Path child = path.resolve(name);
-                if (!Files.isSymbolicLink(child)) {
-                    restrictTree(child);
-                }
+            restrictChildren(path);
+        }
+    }
+
+    private static void restrictChildren(Path directory) throws IOException {
+        for (String name : names(directory)) {
+            Path child = directory.resolve(name);
+            if (!Files.isSymbolicLink(child)) {
+                restrictTree(child);
             }
         }
     }
@@ -247,10 +276,21 @@ final class DataDirectory implements AutoCloseable {
         }
     }
 
+    /** The entries of a data directory, without a {@code --wal-dir} that is inside it. */
+    static Set<String> namesBesideLog(Path root, @Nullable Path logDirectory) throws IOException {
+        Set<String> names = names(root);
+        if (logDirectory != null) {
+            Path log = logDirectory.toAbsolutePath().normalize();
+            names.removeIf(
+                    name -> log.startsWith(root.resolve(name).toAbsolutePath().normalize()));
+        }
+        return names;
+    }
+
     static Set<String> names(Path root) throws IOException {
         try (Stream<Path> entries = Files.list(root)) {
             return entries.map(entry -> entry.getFileName().toString())
-                    .filter(name -> !name.equals(FORMAT_TEMPORARY))
+                    .filter(name -> !TEMPORARY_NAMES.contains(name))
                     .collect(Collectors.toCollection(TreeSet::new));
         }
     }
@@ -261,7 +301,15 @@ final class DataDirectory implements AutoCloseable {
     }
 
     Path wal() {
-        return root.resolve(WAL);
+        return ownership.wal();
+    }
+
+    Ownership ownership() {
+        return ownership;
+    }
+
+    Path root() {
+        return root;
     }
 
     Path store() {
@@ -279,7 +327,9 @@ final class DataDirectory implements AutoCloseable {
     /** Gives the directory free. */
     @Override
     public void close() throws IOException {
-        lock.release();
-        lockFile.close();
+        try (lockFile) {
+            ownership.close();
+            lock.release();
+        }
     }
 }

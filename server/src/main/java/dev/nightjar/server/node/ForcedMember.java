@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,10 +34,11 @@ public final class ForcedMember {
      * Does so; once more makes no difference.
      *
      * @param root the data directory of a member
+     * @param logDirectory {@code --wal-dir}, or null for the default
      */
-    public static void make(Path root) throws UnusableFilesException {
-        try (DataDirectory directory = DataDirectory.open(root, Identity.read(root))) {
-            if (NodeFiles.isMissing(directory.wal())) {
+    public static void make(Path root, @Nullable Path logDirectory) throws UnusableFilesException {
+        try (DataDirectory directory = DataDirectory.open(root, logDirectory, Identity.read(root))) {
+            if (!Ownership.hasLog(directory.wal())) {
                 return; // nobody has taken it in yet, or the start will tell what is wrong
             }
             Identity identity = directory.identity();

@@ -29,10 +29,11 @@ import org.jspecify.annotations.Nullable;
  * backup holds. All first members get the same, and none has to ask the others for it. One thread.
  *
  * @param root the data directory
+ * @param wal the directory of the log
  * @param self who the member is
  * @param members of the new cluster, the member among them
  */
-record FoundedFiles(Path root, MemberId self, List<Member> members) {
+record FoundedFiles(Path root, Path wal, MemberId self, List<Member> members) {
 
     /**
      * Writes them.
@@ -74,7 +75,7 @@ record FoundedFiles(Path root, MemberId self, List<Member> members) {
         return ConsensusConfig.of(
                 self,
                 members.stream().map(member -> new MemberId(member.getID())).toList(),
-                root.resolve(DataDirectory.WAL),
+                wal,
                 root.resolve(DataDirectory.SNAP),
                 System::nanoTime);
     }

@@ -5,6 +5,7 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.consensus.log.DiskFiles;
 import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -44,11 +45,12 @@ public final class FoundingMember {
                 if (DataDirectory.tryLock(lockFile) == null) {
                     throw new UnusableFilesException("the data directory " + root + " is used by another process");
                 }
-                begin(root);
-                if (logDirectory != null) {
-                    LogLink.ensure(root.resolve(DataDirectory.WAL), logDirectory);
+                begin(root, logDirectory);
+                Ownership.requireUnused(root, logDirectory);
+                try (Ownership ownership = Ownership.acquire(root, logDirectory, identity)) {
+                    ownership.record(DiskFiles::at);
+                    var _ = new FoundedFiles(root, ownership.wal(), identity.memberId(), members).write(null, 0);
                 }
-                var _ = new FoundedFiles(root, identity.memberId(), members).write(null, 0);
                 DataDirectory.writeFormat(root, identity);
                 Files.delete(root.resolve(DataDirectory.FOUNDING));
             }
@@ -57,8 +59,8 @@ public final class FoundingMember {
         }
     }
 
-    private static void begin(Path root) throws IOException, UnusableFilesException {
-        Set<String> names = DataDirectory.names(root);
+    private static void begin(Path root, @Nullable Path logDirectory) throws IOException, UnusableFilesException {
+        Set<String> names = DataDirectory.namesBesideLog(root, logDirectory);
         if (names.contains(DataDirectory.FORMAT_FILE)) {
             throw new UnusableFilesException("the data directory " + root + " has a member already");
         }
@@ -69,12 +71,19 @@ public final class FoundingMember {
             DataDirectory.sync(root);
             return;
         }
+        OwnerFile owner = OwnerFile.read(root);
+        if (owner != null && logDirectory != null) {
+            OwnerFile logOwner = OwnerFile.read(logDirectory);
+            if (logOwner != null && logOwner.isSameOwner(owner)) {
+                RestoredMember.empty(logDirectory.toRealPath());
+            }
+        }
         for (String name : PARTS) {
             Path part = root.resolve(name);
             if (Files.exists(part)) {
                 RestoredMember.empty(part.toRealPath());
-                Files.delete(part);
             }
         }
+        Files.deleteIfExists(root.resolve(OwnerFile.NAME));
     }
 }

@@ -24,6 +24,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchSurvey;
 import dev.nightjar.core.watch.WatchableStore;
+import dev.nightjar.server.peer.Handshake;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.peer.PeerQueries;
 import io.netty.channel.EventLoop;
@@ -135,7 +136,10 @@ public final class Node implements AutoCloseable {
                 .setID(identity().memberId().value())
                 .build();
         SelfPublication self = new SelfPublication(told, this::submit, parts.threads.ticker());
-        parts.events.led().thenRunAsync(self::begin, parts.threads.ticker());
+        parts.events
+                .led()
+                .thenCompose(_ -> parts.identityCheck.join())
+                .thenRunAsync(self::begin, parts.threads.ticker());
         return self.published();
     }
 
@@ -280,6 +284,11 @@ public final class Node implements AutoCloseable {
     /** Who this member is. */
     public Identity identity() {
         return parts.files.identity();
+    }
+
+    /** The check that peer connections have to pass. */
+    public Handshake handshake() {
+        return parts.identityCheck;
     }
 
     /** The store's limit in bytes. */

@@ -11,6 +11,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,6 +33,7 @@ final class NodeEvents implements NodeStateMachine.Listener {
     private volatile long leaderChanges;
     private volatile ConsensusStatus leadership = new ConsensusStatus(0, null, false, false, 0, 0, 0);
     private volatile @Nullable SnapshotTrigger snapshots;
+    private volatile Consumer<PeerHello.TermStart> termListener = _ -> {};
     private final Queue<CompletableFuture<Void>> sealing = new ConcurrentLinkedQueue<>();
 
     /** @param stopped is completed with the reason when the member cannot go on */
@@ -47,6 +49,16 @@ final class NodeEvents implements NodeStateMachine.Listener {
         this.maintenance = maintenance;
         this.stopped = stopped;
         this.compactedRevision = store.compactedRevision();
+    }
+
+    /** Sets the receiver of {@link #termStarted}. */
+    void onTermStarted(Consumer<PeerHello.TermStart> listener) {
+        termListener = listener;
+    }
+
+    @Override
+    public void termStarted(PeerHello.TermStart start) {
+        termListener.accept(start);
     }
 
     /** From now on snapshots are taken. */
@@ -121,8 +133,9 @@ final class NodeEvents implements NodeStateMachine.Listener {
     }
 
     @Override
-    public void failed(Throwable cause) {
+    public void failed(Throwable failure) {
         if (!stopped.isDone()) {
+            Throwable cause = MemberLostException.explain(failure);
             LOG.atError().setCause(cause).log("the member cannot go on"); // first, as the process may end at once
             stopped.complete(cause);
         }

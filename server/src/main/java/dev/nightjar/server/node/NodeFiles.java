@@ -7,6 +7,7 @@ package dev.nightjar.server.node;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.LogReading;
+import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Members;
 import dev.nightjar.consensus.Membership;
@@ -18,15 +19,16 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.SegmentLog;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -41,13 +43,21 @@ final class NodeFiles implements AutoCloseable {
     private static final String SEGMENT_BYTES = "nightjar.test.segment-bytes";
 
     private final DataDirectory directory;
+    private final MemberDisk disk;
     private final DiskReserve reserve;
     private final LogReading log;
     private final LeaseTable leases;
     private final MvccStore store;
+    private @Nullable PeerLedger ledger;
 
     private NodeFiles(
-            DataDirectory directory, DiskReserve reserve, LogReading log, LeaseTable leases, MvccStore store) {
+            DataDirectory directory,
+            MemberDisk disk,
+            DiskReserve reserve,
+            LogReading log,
+            LeaseTable leases,
+            MvccStore store) {
+        this.disk = disk;
         this.directory = directory;
         this.reserve = reserve;
         this.log = log;
@@ -70,26 +80,25 @@ final class NodeFiles implements AutoCloseable {
      */
     static NodeFiles open(NodeSettings settings, MemberDisk disk, LogReader logReader, Executor background)
             throws UnusableFilesException {
-        DataDirectory directory = DataDirectory.open(settings.dataDirectory(), settings.identity());
+        DataDirectory directory =
+                DataDirectory.open(settings.dataDirectory(), settings.logDirectory(), settings.identity());
         LogReading log = null;
         NodeFiles files = null;
         try {
-            Path elsewhere = settings.logDirectory();
-            if (elsewhere != null) {
-                LogLink.ensure(directory.wal(), elsewhere);
-            }
             DiskReserve reserve = DiskReserve.of(directory.reserve(), () -> disk.usableBytes(settings.dataDirectory()));
             log = logReader.begin(directory, reserve);
             LeaseTable leases = new LeaseTable();
             files = new NodeFiles(
                     directory,
+                    disk,
                     reserve,
                     log,
                     leases,
                     openStore(directory, disk.store(reserve::makeRoom), leases, background));
             return files;
         } catch (IOException | RuntimeException e) {
-            throw new UnusableFilesException("cannot open the store: " + e.getMessage(), e);
+            throw new UnusableFilesException(
+                    "cannot open the store: " + MemberLostException.explain(e).getMessage(), e);
         } finally {
             if (files == null) {
                 if (log != null) {
@@ -118,9 +127,9 @@ final class NodeFiles implements AutoCloseable {
                 .addKeyValue("checked", Duration.ofNanos(checkedNanos - beganNanos))
                 .addKeyValue("took", Duration.ofNanos(System.nanoTime() - beganNanos))
                 .log("opened backend db");
-        if (store.appliedIndex() > 0 && isMissing(directory.wal())) {
+        if (store.appliedIndex() > 0 && !Ownership.hasLog(directory.wal())) {
             store.close();
-            throw new IOException("the log in " + directory.wal()
+            throw new LostStateException("the log in " + directory.wal()
                     + " is missing, though the store holds what its entry " + store.appliedIndex() + " wrote");
         }
         return store;
@@ -128,16 +137,6 @@ final class NodeFiles implements AutoCloseable {
 
     Identity identity() {
         return directory.identity();
-    }
-
-    /** Whether there is no log. */
-    static boolean isMissing(Path wal) throws IOException {
-        if (!Files.isDirectory(wal)) {
-            return true;
-        }
-        try (Stream<Path> entries = Files.list(wal)) {
-            return entries.findAny().isEmpty();
-        }
     }
 
     MvccStore store() {
@@ -163,6 +162,11 @@ final class NodeFiles implements AutoCloseable {
             throws UnusableFilesException {
         try {
             requireLogUpToStore();
+            directory.ownership().record(path -> disk.log(path, reserve::makeRoom));
+            ledger = PeerLedger.open(
+                    disk.log(directory.root(), _ -> false),
+                    directory.ownership().incarnation(),
+                    hasEntries());
             Consensus consensus = ConsensusEngine.start(log, stateMachine, transport);
             boolean started = false;
             try {
@@ -176,8 +180,19 @@ final class NodeFiles implements AutoCloseable {
                 }
             }
         } catch (IOException e) {
-            throw new UnusableFilesException("cannot open the log: " + e.getMessage(), e);
+            throw new UnusableFilesException(
+                    "cannot open the log: " + MemberLostException.explain(e).getMessage(), e);
         }
+    }
+
+    private boolean hasEntries() throws IOException {
+        return Ownership.hasLog(directory.wal())
+                && (store.appliedIndex() > ConsensusEngine.FOUNDED_INDEX || log.end() > ConsensusEngine.FOUNDED_INDEX);
+    }
+
+    /** Available after {@link #startLog}. */
+    PeerLedger ledger() {
+        return Objects.requireNonNull(ledger);
     }
 
     /** One that was removed when the others still needed its vote has to help them first. */
@@ -198,7 +213,7 @@ final class NodeFiles implements AutoCloseable {
         long applied = store.appliedIndex();
         long end = applied == 0 ? 0 : log.end();
         if (end < applied) {
-            throw new IOException("the log in " + directory.wal() + " ends, with its snapshots, at entry " + end
+            throw new LostStateException("the log in " + directory.wal() + " ends, with its snapshots, at entry " + end
                     + ", though the store in " + directory.store() + " holds what its entry " + applied + " wrote");
         }
     }
@@ -225,6 +240,9 @@ final class NodeFiles implements AutoCloseable {
     @Override
     public void close() {
         log.close();
+        if (ledger != null) {
+            ledger.close();
+        }
         try {
             store.close();
         } catch (IOException | RuntimeException e) {

@@ -34,6 +34,7 @@ final class NodeParts {
     final StoreMaintenance maintenance;
     final Consensus consensus;
     final PeerNetwork network;
+    final IdentityCheck identityCheck;
     final ProposalRouter router;
     final ProposalBatcher batcher;
     final ReadBarrier readBarrier;
@@ -71,10 +72,17 @@ final class NodeParts {
         this.counts = applier.counts();
         OwnEntries own = new OwnEntries(
                 files.identity().memberId(), ThreadLocalRandom.current().nextLong());
+        events.onTermStarted(start -> files.ledger().termStarted(start));
         this.consensus = files.startLog(
                 registries.members(),
                 new NodeStateMachine(store, applier, own, events, threads.maintenance(), observer),
                 new EngineTransport(network));
+        this.identityCheck = new IdentityCheck(
+                files.identity().memberId(),
+                files.ledger(),
+                registries.members(),
+                () -> events.leadership().leader() != null,
+                events::failed);
         this.router = new ProposalRouter(own, consensus, network, System::nanoTime, settings.requestTimeout());
         network.serve(PeerLane.WRITES, router::forwarded);
         this.batcher = new ProposalBatcher(

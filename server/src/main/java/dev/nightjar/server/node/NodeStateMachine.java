@@ -5,6 +5,7 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.consensus.ConsensusStatus;
+import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Applier;
@@ -12,6 +13,8 @@ import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.Checkpoints;
 import dev.nightjar.core.storage.FileSystem;
+import dev.nightjar.core.storage.FrameInfo;
+import dev.nightjar.core.storage.RecordStore.PendingCheckpoint;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -22,6 +25,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.zip.CRC32C;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,6 +48,9 @@ final class NodeStateMachine implements StateMachine {
         /** Entries up to {@code index} are applied, the last ones of so many bytes in one go. */
         void applied(long index, long bytes);
 
+        /** The first command of a term is about to be applied. */
+        default void termStarted(PeerHello.TermStart start) {}
+
         void leaderChanged(ConsensusStatus status);
 
         /** The member cannot go on. */
@@ -59,6 +66,7 @@ final class NodeStateMachine implements StateMachine {
     private final OwnEntries own;
     private final List<ProposalBatch> ended = new ArrayList<>();
     private long entryBytes;
+    private volatile Applied lastApplied;
 
     /**
      * @param own tells who waits for an entry
@@ -78,6 +86,7 @@ final class NodeStateMachine implements StateMachine {
         this.maintenance = maintenance;
         this.observer = observer;
         this.completions = new Completions(applier.answers());
+        this.lastApplied = new Applied(store.appliedIndex(), store.appliedTerm());
     }
 
     @Override
@@ -97,7 +106,7 @@ final class NodeStateMachine implements StateMachine {
 
     private void applyAll(Entries entries) {
         long index = 0;
-        long term = 0;
+        long term = lastApplied.term();
         while (entries.next()) {
             entryBytes += entries.command().remaining();
             if (entries.proposal() instanceof ForwardedEntry forwarded) {
@@ -114,6 +123,12 @@ final class NodeStateMachine implements StateMachine {
                 }
                 // The store is ahead of the log's replay: this entry is in it already.
                 continue;
+            }
+            if (entries.term() != term) {
+                CRC32C checksum = new CRC32C();
+                checksum.update(entries.command().duplicate());
+                listener.termStarted(
+                        new PeerHello.TermStart(entries.term(), entries.index(), (int) checksum.getValue()));
             }
             index = entries.index();
             term = entries.term();
@@ -145,6 +160,7 @@ final class NodeStateMachine implements StateMachine {
     private void commit(long index, long term) {
         long startNanos = System.nanoTime();
         applier.commit(index, term);
+        lastApplied = new Applied(index, term);
         observer.committed(System.nanoTime() - startNanos);
         completions.dispatch();
         applier.wakeWatches();
@@ -156,12 +172,12 @@ final class NodeStateMachine implements StateMachine {
 
     @Override
     public CompletableFuture<Void> saveSnapshot(Path directory) throws IOException {
-        store.cut();
+        PendingCheckpoint checkpoint = store.beginCheckpoint(directory);
         return CompletableFuture.runAsync(
                 () -> {
                     long startNanos = System.nanoTime();
                     try {
-                        store.checkpoint(directory);
+                        checkpoint.complete();
                         observer.snapshotSaved(System.nanoTime() - startNanos);
                     } catch (IOException e) {
                         throw new UncheckedIOException(e);
@@ -178,7 +194,9 @@ final class NodeStateMachine implements StateMachine {
     @Override
     public void loadSnapshot(Path directory, long lastIncludedIndex) throws IOException {
         // Not the engine's index: what lies between the two are entries of its own, which the store never sees.
-        long snapshotEnd = Checkpoints.appliedIndexOf(FileSystem.real(), directory);
+        FrameInfo end = Checkpoints.endOf(FileSystem.real(), directory);
+        requireSameHistory(end, directory);
+        long snapshotEnd = end.appliedIndex();
         if (snapshotEnd <= store.appliedIndex()) {
             return;
         }
@@ -189,6 +207,7 @@ final class NodeStateMachine implements StateMachine {
         } finally {
             observer.installed(System.nanoTime() - startNanos);
         }
+        lastApplied = new Applied(store.appliedIndex(), store.appliedTerm());
         own.passedOver();
         applier.wakeWatches();
         LOG.atInfo()
@@ -196,6 +215,26 @@ final class NodeStateMachine implements StateMachine {
                 .addKeyValue("revision", store.publishedRevision())
                 .addKeyValue("took", Duration.ofNanos(System.nanoTime() - startNanos))
                 .log("applied snapshot");
+    }
+
+    /** Within one history, terms and revisions never decrease as the index grows. */
+    private void requireSameHistory(FrameInfo snapshot, Path directory) throws LostStateException {
+        Applied applied = lastApplied;
+        long revision = store.publishedRevision();
+        boolean revisionsConflict = snapshot.appliedIndex() > applied.index()
+                ? snapshot.revision() < revision
+                : snapshot.revision() > revision;
+        if (revisionsConflict || applied.conflictsWith(snapshot.appliedIndex(), snapshot.appliedTerm())) {
+            throw new LostStateException("the store is at entry " + applied.index() + " (term " + applied.term()
+                    + ", revision " + revision + "), but " + directory + " is at entry " + snapshot.appliedIndex()
+                    + " (term " + snapshot.appliedTerm() + ", revision " + snapshot.revision()
+                    + "): they have different histories");
+        }
+    }
+
+    @Override
+    public Applied lastApplied() {
+        return lastApplied;
     }
 
     @Override

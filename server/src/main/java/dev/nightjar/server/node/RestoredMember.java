@@ -5,6 +5,7 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.consensus.log.DiskFiles;
 import dev.nightjar.core.backup.StoreRestore;
 import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.io.IOException;
@@ -58,7 +59,7 @@ public final class RestoredMember {
     public Restored make(StoreRestore backup, long raiseBy) throws IOException, UnusableFilesException {
         requireEmpty(root);
         DataDirectory.create(root);
-        boolean linked = false;
+        boolean ownsLog = false;
         boolean unfinished = false;
         try (FileChannel lockFile = OwnerOnlyFiles.open(
                 root.resolve(DataDirectory.LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
@@ -66,28 +67,32 @@ public final class RestoredMember {
                 throw new UnusableFilesException("the data directory " + root + " is used by another process");
             }
             requireEmpty(root); // another restore may have come to its end meanwhile
+            Ownership.requireUnused(root, logDirectory);
             unfinished = true; // only now, as all that is there before is another's
-            if (logDirectory != null) {
-                LogLink.ensure(root.resolve(DataDirectory.WAL), logDirectory);
-                linked = true;
+            Restored restored;
+            try (Ownership ownership = Ownership.acquire(root, logDirectory, identity)) {
+                ownsLog = true;
+                ownership.record(DiskFiles::at);
+                restored = new FoundedFiles(root, ownership.wal(), identity.memberId(), members).write(backup, raiseBy);
+                PeerLedger.createRestored(DiskFiles.at(root));
             }
-            Restored restored = new FoundedFiles(root, identity.memberId(), members).write(backup, raiseBy);
             DataDirectory.writeFormat(root, identity);
             unfinished = false;
             return restored;
         } finally {
             if (unfinished) {
                 empty(root);
-                if (linked && logDirectory != null) {
+                if (ownsLog && logDirectory != null) {
                     empty(logDirectory);
                 }
             }
         }
     }
 
-    private static void requireEmpty(Path directory) throws UnusableFilesException {
+    private void requireEmpty(Path directory) throws UnusableFilesException {
         try {
-            if (!Files.exists(directory) || ALLOWED.containsAll(DataDirectory.names(directory))) {
+            if (!Files.exists(directory)
+                    || ALLOWED.containsAll(DataDirectory.namesBesideLog(directory, logDirectory))) {
                 return;
             }
         } catch (IOException e) {

@@ -100,9 +100,22 @@ public final class StoppedMember implements AutoCloseable {
         return root.resolve(DataDirectory.STORE);
     }
 
-    /** The directory of the consensus log. */
-    public Path wal() {
-        return root.resolve(DataDirectory.WAL);
+    /** The directory of the consensus log: the default one if it holds a log, else where the log was last used. */
+    public Path wal() throws IOException {
+        Path wal = root.resolve(DataDirectory.WAL);
+        OwnerFile owner = OwnerFile.read(root);
+        if (owner == null || Ownership.hasLog(wal)) {
+            return wal;
+        }
+        Path previous = Path.of(owner.location());
+        OwnerFile logOwner = OwnerFile.read(previous);
+        boolean external = logOwner != null && logOwner.isSameOwner(owner) && !isDefault(previous, logOwner);
+        return external ? previous : wal;
+    }
+
+    /** Whether a log is inside its data directory. If that directory is not this one, this is a copy without a log. */
+    private static boolean isDefault(Path wal, OwnerFile logOwner) {
+        return wal.equals(Path.of(logOwner.location(), DataDirectory.WAL));
     }
 
     /** The directory of the snapshots. */
@@ -112,7 +125,7 @@ public final class StoppedMember implements AutoCloseable {
 
     /** Bytes of the consensus log's files. */
     public long walBytes() throws IOException {
-        Path wal = root.resolve(DataDirectory.WAL);
+        Path wal = wal();
         if (!Files.isDirectory(wal)) {
             return 0;
         }

@@ -8,6 +8,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.ServerUrl;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** What the network has to know of members, and asks anew each time. Any thread; does not block. */
 public interface AddressBook {
@@ -26,4 +27,9 @@ public interface AddressBook {
 
     /** Whether a member was removed from the cluster, which is for good. */
     boolean isRemoved(MemberId member);
+
+    /** The check for new connections, or null while this member is starting and must not have any. */
+    default @Nullable Handshake handshake() {
+        return Handshake.NONE;
+    }
 }

@@ -8,6 +8,9 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerUrl;
 import io.netty.handler.codec.http2.Http2Headers;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 
@@ -27,13 +30,15 @@ record Caller(long clusterId, MemberId member) {
     private static final String FROM_HEADER = "nightjar-from";
     private static final String TO_HEADER = "nightjar-to";
     private static final String URLS_HEADER = "nightjar-peer-urls";
+    private static final String HELLO_HEADER = "nightjar-hello";
 
     /**
      * What is told to a member that is called.
      *
      * @param urls where the caller is reached
+     * @param hello see {@link Handshake#hello}
      */
-    Map<String, String> headers(MemberId target, List<ServerUrl> urls) {
+    Map<String, String> headers(MemberId target, List<ServerUrl> urls, ByteBuffer hello) {
         return Map.of(
                 PROTOCOL_HEADER,
                 PROTOCOL,
@@ -44,7 +49,20 @@ record Caller(long clusterId, MemberId member) {
                 TO_HEADER,
                 target.toString(),
                 URLS_HEADER,
-                ServerUrl.join(urls));
+                ServerUrl.join(urls),
+                HELLO_HEADER,
+                StandardCharsets.US_ASCII
+                        .decode(Base64.getEncoder().encode(hello))
+                        .toString());
+    }
+
+    /** The caller's {@link Handshake#hello}; empty if it sent none. */
+    static ByteBuffer hello(Http2Headers headers) throws RefusedException {
+        try {
+            return ByteBuffer.wrap(Base64.getDecoder().decode(text(headers, HELLO_HEADER)));
+        } catch (IllegalArgumentException e) {
+            throw new RefusedException("malformed hello: " + e.getMessage());
+        }
     }
 
     /** Where the caller says that it is reached; nowhere if it says nothing that can be read. */

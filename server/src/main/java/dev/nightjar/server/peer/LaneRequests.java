@@ -44,14 +44,16 @@ final class LaneRequests implements RawCall.Listener {
         this.service = service;
     }
 
-    /** Asks for requests once the member's former stream has ended. */
-    void welcomeAfter(CompletableFuture<Void> former) {
+    /** Asks for requests once the member's former stream has ended and the handshake is complete. */
+    void welcomeAfter(CompletableFuture<Void> former, CompletableFuture<Void> verified, ByteBuffer hello) {
         formerEnded = former;
-        var _ = former.thenRun(() -> call.loop().execute(() -> {
-            if (!over) {
-                call.send(PeerFrames.welcome(System.currentTimeMillis()));
-            }
-        }));
+        var _ = former.runAfterBoth(
+                verified,
+                () -> call.loop().execute(() -> {
+                    if (!over) {
+                        call.send(PeerFrames.welcome(PeerFrames.ANSWERED, System.currentTimeMillis(), hello));
+                    }
+                }));
     }
 
     /** Ends the stream for a newer one; completes when no request of it or of earlier ones will be handed on. Any thread. */

@@ -32,6 +32,8 @@ final class LaneService implements RawHandler {
     /** What a member is told that was removed. */
     static final String REMOVED = "the member has been permanently removed from the cluster";
 
+    static final String STARTING = "this member is still starting";
+
     private final long clusterId;
     private final MemberId self;
     private final AddressBook book;
@@ -66,15 +68,34 @@ final class LaneService implements RawHandler {
             Caller caller = Caller.read(headers, self);
             checkCluster(caller);
             checkMember(caller.member());
+            Handshake handshake = book.handshake();
+            if (handshake == null) {
+                throw new RefusedException(STARTING);
+            }
+            CompletableFuture<Void> verified = verify(handshake, call, caller.member(), Caller.hello(headers));
             call.markAuthenticated();
             book.heard(caller.member(), Caller.urls(headers));
             var requests = new LaneRequests(call, caller.member(), this, observer.with(caller.member()));
             LaneRequests former = current.put(caller.member(), requests);
-            requests.welcomeAfter(former == null ? CompletableFuture.completedFuture(null) : former.end());
+            requests.welcomeAfter(
+                    former == null ? CompletableFuture.completedFuture(null) : former.end(),
+                    verified,
+                    handshake.hello());
             return requests;
         } catch (RefusedException e) {
             refuse(call, e);
             return RawCall.Listener.DEAF;
+        }
+    }
+
+    private static CompletableFuture<Void> verify(Handshake handshake, RawCall call, MemberId peer, ByteBuffer hello)
+            throws RefusedException {
+        try {
+            return handshake.verify(peer, hello, false);
+        } catch (PeerException e) {
+            // The caller may be the one that lost its data. It finds that out from this member's hello.
+            call.send(PeerFrames.welcome(PeerFrames.REFUSED, System.currentTimeMillis(), handshake.hello()));
+            throw new RefusedException(String.valueOf(e.getMessage()));
         }
     }
 

@@ -48,6 +48,16 @@ record PeerDialer(Caller self, AddressBook book, StreamClient client, Supplier<S
                 ? new DomainSocketAddress(url.socketPath())
                 : InetSocketAddress.createUnresolved(url.host(), url.port());
         var place = new StreamClient.Target(address, method(lane), url.scheme().secure() ? tls.get() : null);
-        return client.open(loop, place, self.headers(target, book.own()), listener);
+        return client.open(
+                loop, place, self.headers(target, book.own(), handshake().hello()), listener);
+    }
+
+    /** @throws IllegalStateException while this member is starting */
+    Handshake handshake() {
+        Handshake handshake = book.handshake();
+        if (handshake == null) {
+            throw new IllegalStateException(LaneService.STARTING);
+        }
+        return handshake;
     }
 }

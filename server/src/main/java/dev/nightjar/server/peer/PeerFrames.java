@@ -19,7 +19,8 @@ import java.nio.charset.StandardCharsets;
  * answer:   number (8)  outcome (1)  bytes, or the reason why there are none
  * </pre>
  *
- * <p>The first answer, with number 0, says that the stream is accepted; it has the member's clock, in milliseconds.
+ * <p>The first answer, with number 0, says whether the stream is accepted; it has the member's clock, in milliseconds,
+ * followed by its {@link Handshake#hello}.
  */
 final class PeerFrames {
 
@@ -52,8 +53,12 @@ final class PeerFrames {
         return join(head(Long.BYTES, body).writeLong(number), body);
     }
 
-    static ByteBuf welcome(long clockMillis) {
-        return answer(0, ByteBuffer.allocate(Long.BYTES).putLong(0, clockMillis));
+    static ByteBuf welcome(byte outcome, long clockMillis, ByteBuffer hello) {
+        ByteBuffer body = ByteBuffer.allocate(Long.BYTES + hello.remaining())
+                .putLong(clockMillis)
+                .put(hello)
+                .flip();
+        return join(head(ANSWER_HEAD_BYTES, body).writeLong(0).writeByte(outcome), body);
     }
 
     static ByteBuf answer(long number, ByteBuffer body) {

@@ -244,15 +244,10 @@ final class PeerLink implements ClientStream.Listener {
         long number = message.readLong();
         byte outcome = message.readByte();
         if (state == State.OPENING) {
-            state = State.OPEN;
-            failures = 0;
-            missing = lane == PeerLane.CONTROL; // one lane is enough to find that out
-            status.activate();
             if (message.readableBytes() >= Long.BYTES) {
                 status.compareClocks(message.readLong());
             }
-            // A copy, as a write may find that the connection has just broken.
-            List.copyOf(requests.entrySet()).forEach(waiting -> write(waiting.getKey(), waiting.getValue()));
+            verify(ByteBuffer.wrap(ByteBufUtil.getBytes(message)), outcome == PeerFrames.ANSWERED);
             return;
         }
         Request request = requests.remove(number);
@@ -266,6 +261,34 @@ final class PeerLink implements ClientStream.Listener {
             String reason = message.toString(StandardCharsets.UTF_8);
             request.answer.completeExceptionally(new PeerException(Reason.REFUSED, reason, null));
         }
+    }
+
+    private void verify(ByteBuffer hello, boolean accepted) {
+        ClientStream current = stream;
+        if (current == null) {
+            return;
+        }
+        try {
+            CompletableFuture<Void> verified = dialer.handshake().verify(target, hello, accepted);
+            if (accepted) { // otherwise the peer ends the stream with its reason
+                var _ = verified.thenRunAsync(() -> activate(current), loop);
+            }
+        } catch (PeerException e) {
+            current.close(); // the handshake has logged the reason
+        }
+    }
+
+    @SuppressWarnings("ReferenceEquality") // the stream may have been replaced meanwhile
+    private void activate(ClientStream verified) {
+        if (stream != verified || state != State.OPENING) {
+            return;
+        }
+        state = State.OPEN;
+        failures = 0;
+        missing = lane == PeerLane.CONTROL; // one lane is enough to find that out
+        status.activate();
+        // A copy, as a write may find that the connection has just broken.
+        List.copyOf(requests.entrySet()).forEach(waiting -> write(waiting.getKey(), waiting.getValue()));
     }
 
     @Override

@@ -87,7 +87,8 @@ final class NewClusterTest {
             known.replaceAll(
                     member -> member.toBuilder().addClientURLs("http://h:1").build());
             assertThatThrownBy(() -> FirstStart.learn(config))
-                    .hasMessage("member " + bootstrap.identity().memberId() + " has already been bootstrapped");
+                    .hasMessageStartingWith(
+                            "member " + bootstrap.identity().memberId() + " has already been bootstrapped");
         }
     }
 

@@ -26,17 +26,17 @@ final class DataDirectoryTest {
     }
 
     private void refused(String... words) {
-        assertThatThrownBy(() -> DataDirectory.open(root(), FIRST))
+        assertThatThrownBy(() -> DataDirectory.open(root(), null, FIRST))
                 .isInstanceOf(UnusableFilesException.class)
                 .hasMessageContainingAll(words);
     }
 
     @Test
     void a_new_directory_gets_the_identity_and_keeps_it() throws Exception {
-        try (DataDirectory created = DataDirectory.open(root(), FIRST)) {
+        try (DataDirectory created = DataDirectory.open(root(), null, FIRST)) {
             assertThat(created.identity()).isEqualTo(FIRST);
         }
-        try (DataDirectory again = DataDirectory.open(root(), OTHER)) {
+        try (DataDirectory again = DataDirectory.open(root(), null, OTHER)) {
             assertThat(again.identity()).isEqualTo(FIRST);
         }
         assertThat(Files.getPosixFilePermissions(root())).hasSize(3);
@@ -44,11 +44,11 @@ final class DataDirectoryTest {
 
     @Test
     void a_directory_in_use_is_refused_until_it_is_given_free() throws Exception {
-        try (DataDirectory used = DataDirectory.open(root(), FIRST)) {
+        try (DataDirectory used = DataDirectory.open(root(), null, FIRST)) {
             assertThat(used.wal()).isEqualTo(root().resolve("wal"));
             refused("is used by another process");
         }
-        DataDirectory.open(root(), FIRST).close();
+        DataDirectory.open(root(), null, FIRST).close();
     }
 
     @Test
@@ -85,17 +85,17 @@ final class DataDirectoryTest {
     @Test
     void the_root_of_a_fresh_volume_is_taken() throws Exception {
         Files.createDirectories(root().resolve("lost+found"));
-        DataDirectory.open(root(), FIRST).close();
+        DataDirectory.open(root(), null, FIRST).close();
     }
 
     @Test
     void a_form_of_a_later_version_is_refused_and_the_directory_left_free() throws Exception {
-        DataDirectory.open(root(), FIRST).close();
+        DataDirectory.open(root(), null, FIRST).close();
         String text = Files.readString(root().resolve("format"));
         Files.writeString(root().resolve("format"), text.replace("nightjar 1", "nightjar 2"));
         refused("has format 2; this version reads format 1 only");
         Files.writeString(root().resolve("format"), text);
-        DataDirectory.open(root(), FIRST).close();
+        DataDirectory.open(root(), null, FIRST).close();
     }
 
     @Test
@@ -103,7 +103,7 @@ final class DataDirectoryTest {
         Files.createDirectory(root());
         Files.writeString(root().resolve("format.tmp"), "nightj");
         Files.createFile(root().resolve("LOCK"));
-        try (DataDirectory opened = DataDirectory.open(root(), FIRST)) {
+        try (DataDirectory opened = DataDirectory.open(root(), null, FIRST)) {
             assertThat(opened.identity()).isEqualTo(FIRST);
         }
     }

@@ -16,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -37,12 +38,12 @@ final class FoundingMemberTest {
         return directory.resolve("data");
     }
 
-    private void requireServing() throws Exception {
+    private void requireServing(@Nullable Path log) throws Exception {
         try (EventLoops loops = EventLoops.create(1);
                 Node node = Node.start(
                         new NodeSettings(
                                 root(),
-                                null,
+                                log,
                                 new Identity(99, new MemberId(99)),
                                 Member.newBuilder().setName("a").build(),
                                 List.of(),
@@ -67,7 +68,7 @@ final class FoundingMemberTest {
         FoundingMember.make(root(), null, SELF, MEMBERS);
 
         assertThat(root().resolve(DataDirectory.FOUNDING)).doesNotExist();
-        requireServing();
+        requireServing(null);
         assertThatThrownBy(() -> FoundingMember.make(root(), null, SELF, MEMBERS))
                 .isInstanceOf(UnusableFilesException.class)
                 .hasMessageEndingWith("has a member already");
@@ -83,7 +84,7 @@ final class FoundingMemberTest {
 
         FoundingMember.make(root(), log, SELF, MEMBERS);
 
-        requireServing();
+        requireServing(log);
     }
 
     @Test
@@ -97,10 +98,10 @@ final class FoundingMemberTest {
                         .build());
         FoundingMember.make(root(), null, SELF, two);
 
-        ForcedMember.make(root());
-        ForcedMember.make(root());
+        ForcedMember.make(root(), null);
+        ForcedMember.make(root(), null);
 
-        requireServing();
+        requireServing(null);
     }
 
     @Test

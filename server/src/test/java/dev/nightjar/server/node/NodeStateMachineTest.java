@@ -22,6 +22,8 @@ import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.LoginObserver;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.storage.Checkpoints;
+import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.watch.WatchLimits;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchableStore;
@@ -34,6 +36,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -51,6 +55,7 @@ final class NodeStateMachineTest {
     private final List<ProposalBatcher> batchers = new ArrayList<>();
     private final Heard heard = new Heard();
     private final List<Result> outcomes = new ArrayList<>();
+    private Executor maintenance = Runnable::run;
     private MvccStore store;
     private NodeStateMachine machine;
 
@@ -71,7 +76,7 @@ final class NodeStateMachineTest {
                         new AnswerBudget(1 << 20)),
                 own,
                 heard,
-                Runnable::run,
+                task -> maintenance.execute(task),
                 MaintenanceObserver.NONE);
     }
 
@@ -313,5 +318,34 @@ final class NodeStateMachineTest {
         machine.loadSnapshot(snapshot, 4);
         machine.loadSnapshot(snapshot, 6);
         assertThat(store.publishedRevision()).isEqualTo(2);
+    }
+
+    @Test
+    void a_snapshot_ends_at_its_cut_however_late_it_is_completed() throws IOException {
+        machine.apply(new Committed(replayed(4, put("a", 1))));
+        Path snapshot = Files.createDirectory(directory.resolve("late"));
+        List<Runnable> deferred = new ArrayList<>();
+        maintenance = deferred::add;
+        CompletableFuture<Void> saved = machine.saveSnapshot(snapshot);
+        machine.apply(new Committed(replayed(5, put("b", 1))));
+        store.cut(); // as when a segment is full
+
+        deferred.forEach(Runnable::run);
+
+        assertThat(saved).isCompleted();
+        assertThat(Checkpoints.appliedIndexOf(FileSystem.real(), snapshot)).isEqualTo(4);
+        Checkpoints.check(FileSystem.real(), snapshot);
+    }
+
+    @Test
+    void a_snapshot_of_another_history_stops_the_member() throws IOException {
+        machine.apply(new Committed(replayed(9, put("a", 1))));
+        Path snapshot = saveSnapshot();
+        store.close();
+        open(Files.createDirectory(directory.resolve("other")));
+        machine.apply(new Committed(replayed(3, put("b", 1)), replayed(4, put("c", 1))));
+
+        assertThatThrownBy(() -> machine.loadSnapshot(snapshot, 9)).hasMessageContaining("different histories");
+        assertThat(store.publishedRevision()).isEqualTo(3);
     }
 }

@@ -127,7 +127,7 @@ final class NodeTest {
         }
         assertThatThrownBy(() -> start(1 << 30))
                 .isInstanceOf(UnusableFilesException.class)
-                .hasMessageContaining("is missing, though the store holds");
+                .hasMessageContaining("the log in " + wal + " is missing");
     }
 
     /** What the files of a directory hold, by name. */
@@ -169,7 +169,7 @@ final class NodeTest {
                 .hasMessageMatching("cannot open the log: the log in " + Pattern.quote(wal.toString())
                         + " ends, with its snapshots, at entry \\d+, though the store in "
                         + Pattern.quote(data.resolve("store").toString()) + " holds what its entry " + applied
-                        + " wrote");
+                        + " wrote.*member remove.*");
         assertThat(contents(wal)).usingRecursiveComparison().isEqualTo(older);
         assertThat(contents(data.resolve("snap"))).usingRecursiveComparison().isEqualTo(vote);
 
@@ -191,6 +191,9 @@ final class NodeTest {
         }
         Files.move(data, directory.resolve("theirs"));
         Files.move(ours, data);
+        for (String part : List.of("", "wal", "snap", "store")) {
+            Files.delete(data.resolve(part).resolve(OwnerFile.NAME)); // as written by the previous version
+        }
         assertThatThrownBy(() -> start(1 << 30))
                 .isInstanceOf(UnusableFilesException.class)
                 .hasMessage("cannot open the log: the log in " + data.resolve("wal")

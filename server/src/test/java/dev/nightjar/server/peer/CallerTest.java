@@ -19,7 +19,7 @@ class CallerTest {
         MemberId self = MemberId.parse("2");
         Caller caller = new Caller(7, MemberId.parse("1"));
         Http2Headers headers = new DefaultHttp2Headers();
-        caller.headers(self, List.of()).forEach(headers::set);
+        caller.headers(self, List.of(), Handshake.NONE.hello()).forEach(headers::set);
         assertThat(Caller.read(headers, self)).isEqualTo(caller);
 
         headers.set("grpc-encoding", "gzip");

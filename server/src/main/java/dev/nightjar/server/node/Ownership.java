@@ -1,0 +1,174 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node;
+
+import dev.nightjar.consensus.log.DiskFiles;
+import dev.nightjar.consensus.log.LogFiles;
+import dev.nightjar.consensus.log.SegmentedLog;
+import dev.nightjar.core.storage.OwnerOnlyFiles;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Verifies that a log, a store and snapshots belong to a data directory, and locks the log. Each has an {@link
+ * OwnerFile}, so the log may be stored anywhere. The data directory's own file is written last: once it exists, a
+ * missing log or snapshot directory was lost. A missing store is rebuilt from those two. Not thread-safe.
+ */
+final class Ownership implements Closeable {
+    private static final Set<String> NOT_CONTENT =
+            Set.of(DataDirectory.FILE_SYSTEMS_OWN, DataDirectory.LOCK, OwnerFile.NAME);
+
+    private final Path root;
+    private final Path wal;
+    private final OwnerFile owner;
+    private final FileChannel logLock;
+
+    private Ownership(Path root, Path wal, OwnerFile owner, FileChannel logLock) {
+        this.root = root;
+        this.wal = wal;
+        this.owner = owner;
+        this.logLock = logLock;
+    }
+
+    /**
+     * Verifies the owners and locks the log. Directories without an owner file, new or of an earlier version, pass.
+     *
+     * @param root a data directory that the caller has locked
+     * @param logDirectory {@code --wal-dir}, or null for the default
+     */
+    static Ownership acquire(Path root, @Nullable Path logDirectory, Identity identity)
+            throws IOException, UnusableFilesException {
+        Path wal = logDirectory == null ? root.resolve(DataDirectory.WAL) : logDirectory;
+        OwnerFile recorded = OwnerFile.read(root);
+        OwnerFile logOwner = OwnerFile.read(wal);
+        Path snapshots = root.resolve(DataDirectory.SNAP);
+        // The vote is stored with the snapshots, and is first written after the log was created.
+        if ((recorded != null && logOwner == null)
+                || (!hasLog(wal) && !content(snapshots).isEmpty())) {
+            throw missingLog(wal, recorded);
+        }
+        if (recorded != null && OwnerFile.read(snapshots) == null) {
+            throw lost(snapshots + ", which holds the vote and the snapshots, is missing or not this member's");
+        }
+        OwnerFile known = recorded == null ? logOwner : recorded;
+        long incarnation = known == null ? ThreadLocalRandom.current().nextLong() | 1 : known.incarnation();
+        OwnerFile owner = new OwnerFile(identity, incarnation, "");
+        for (Path part : List.of(root, wal, root.resolve(DataDirectory.STORE), snapshots)) {
+            OwnerFile found = OwnerFile.read(part);
+            if (found != null && !found.isSameOwner(owner)) {
+                throw lost(part + " belongs to " + found.describe() + ", not to " + owner.describe()
+                        + ". Put this member's own files back if they still exist");
+            }
+        }
+        if (logDirectory == null && logOwner != null && Files.isSymbolicLink(wal)) {
+            refuseCopiedLink(root, wal, logOwner);
+        }
+        return new Ownership(root, wal, owner, lock(wal));
+    }
+
+    /** Earlier versions linked {@code wal} to {@code --wal-dir}, and a copy of the data directory includes the link. */
+    private static void refuseCopiedLink(Path root, Path link, OwnerFile logOwner)
+            throws IOException, UnusableFilesException {
+        Path original = Path.of(logOwner.location());
+        OwnerFile originalOwner = OwnerFile.read(original);
+        if (originalOwner != null && originalOwner.isSameOwner(logOwner) && !Files.isSameFile(original, root)) {
+            throw new UnusableFilesException(link + " is a link to the log of the data directory " + original
+                    + ". To start a copy, copy " + link.toRealPath() + " too and name that copy with --wal-dir");
+        }
+    }
+
+    private static FileChannel lock(Path wal) throws IOException, UnusableFilesException {
+        var _ = DiskFiles.at(wal); // creates the directory durably
+        FileChannel file = OwnerOnlyFiles.open(
+                wal.resolve(DataDirectory.LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        boolean locked = false;
+        try {
+            locked = DataDirectory.tryLock(file) != null;
+        } finally {
+            if (!locked) {
+                file.close();
+            }
+        }
+        if (!locked) {
+            throw new UnusableFilesException("the log directory " + wal
+                    + " is used by another process. Each server needs a --wal-dir of its own");
+        }
+        return file;
+    }
+
+    private static UnusableFilesException missingLog(Path wal, @Nullable OwnerFile recorded) {
+        String previous = recorded == null ? "" : " It was last in " + recorded.location() + ".";
+        return lost("the log in " + wal + " is missing." + previous + " If the log is stored elsewhere, name its"
+                + " directory with --wal-dir; a copy of a data directory needs its own copy of the log");
+    }
+
+    private static UnusableFilesException lost(String finding) {
+        return new UnusableFilesException(MemberLostException.withInstructions(finding));
+    }
+
+    /** Refuses a {@code --wal-dir} that a new member cannot use. */
+    static void requireUnused(Path root, @Nullable Path logDirectory) throws IOException, UnusableFilesException {
+        if (logDirectory == null) {
+            return;
+        }
+        if (Files.exists(logDirectory) && Files.isSameFile(root, logDirectory)) {
+            throw new UnusableFilesException("--wal-dir must not be the data directory itself");
+        }
+        if (!content(logDirectory).isEmpty()) {
+            String finding = "the directory " + logDirectory + " cannot take the log of a new member: it is not empty";
+            throw hasLog(logDirectory)
+                    ? lost(finding + ". It holds a log, but " + root + " is not that log's data directory")
+                    : new UnusableFilesException(finding);
+        }
+    }
+
+    /** Whether a directory holds a log, complete or not. */
+    static boolean hasLog(Path wal) throws IOException {
+        return SegmentedLog.existsAmong(content(wal));
+    }
+
+    private static Set<String> content(Path directory) throws IOException {
+        Set<String> names = Files.isDirectory(directory) ? DataDirectory.names(directory) : new TreeSet<>();
+        names.removeAll(NOT_CONTENT);
+        return names;
+    }
+
+    /** Writes the owner files that are missing or outdated. Call it after all checks, before the log is changed. */
+    void record(LogFiles.Disk disk) throws IOException {
+        owner.withLocation(root).write(disk, wal);
+        owner.write(disk, root.resolve(DataDirectory.STORE));
+        owner.write(disk, root.resolve(DataDirectory.SNAP));
+        owner.withLocation(wal).write(disk, root);
+        Path link = root.resolve(DataDirectory.WAL);
+        if (Files.isSymbolicLink(link) && !(Files.exists(link) && Files.isSameFile(link, wal))) {
+            Files.delete(link); // it leads to where the log was before it was moved or copied
+        }
+    }
+
+    /** The directory of the log. */
+    Path wal() {
+        return wal;
+    }
+
+    /** See {@link OwnerFile}; never 0. */
+    long incarnation() {
+        return owner.incarnation();
+    }
+
+    /** Unlocks the log. */
+    @Override
+    public void close() throws IOException {
+        logLock.close();
+    }
+}

@@ -1,0 +1,39 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.peer;
+
+import dev.nightjar.consensus.MemberId;
+import java.nio.ByteBuffer;
+import java.util.concurrent.CompletableFuture;
+
+/** The check that both ends of a peer connection make before any request. Called on event loops; must not block. */
+public interface Handshake {
+
+    /** Accepts every peer, and looks like an earlier version to it. */
+    Handshake NONE = new Handshake() {
+        @Override
+        public ByteBuffer hello() {
+            return ByteBuffer.allocate(0);
+        }
+
+        @Override
+        public CompletableFuture<Void> verify(MemberId peer, ByteBuffer hello, boolean confirmed) {
+            return CompletableFuture.completedFuture(null);
+        }
+    };
+
+    /** The bytes to send to the other end; a few kilobytes at most. */
+    ByteBuffer hello();
+
+    /**
+     * Checks the other end.
+     *
+     * @param hello what it sent; empty if it runs a version without this check
+     * @param confirmed whether the peer was reached at its own address and has accepted this member's hello
+     * @return completes when the connection may be used
+     * @throws PeerException if the connection must not be used
+     */
+    CompletableFuture<Void> verify(MemberId peer, ByteBuffer hello, boolean confirmed) throws PeerException;
+}

@@ -1,0 +1,240 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.server.config.ServerConfig;
+import io.grpc.ManagedChannel;
+import io.grpc.netty.NettyChannelBuilder;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The log, the store and the snapshots belong to one data directory, wherever they are stored. */
+@Timeout(300)
+final class MemberFilesTest {
+    @TempDir
+    Path directory;
+
+    private Path data;
+    private Path wal;
+    private Path copy;
+
+    @BeforeEach
+    void paths() {
+        data = directory.resolve("data");
+        wal = directory.resolve("disk");
+        copy = directory.resolve("copy");
+    }
+
+    private static Nightjar start(Path dataDir, @Nullable Path walDir) throws Exception {
+        Map<String, String> flags = new HashMap<>(Map.of(
+                "data-dir", dataDir.toString(),
+                "listen-peer-urls", "http://127.0.0.1:0",
+                "listen-client-urls", "http://127.0.0.1:0",
+                "advertise-client-urls", "http://127.0.0.1:0"));
+        if (walDir != null) {
+            flags.put("wal-dir", walDir.toString());
+        }
+        return Nightjar.start(ServerConfig.of(flags));
+    }
+
+    /** Starts a server, puts a key and stops it. Returns the number of puts that its data contains. */
+    private static long put(Path dataDir, @Nullable Path walDir) throws Exception {
+        try (Nightjar server = start(dataDir, walDir)) {
+            ManagedChannel channel = NettyChannelBuilder.forAddress(
+                            server.clientAddresses().getFirst())
+                    .usePlaintext()
+                    .build();
+            try {
+                PutRequest put = PutRequest.newBuilder()
+                        .setKey(ByteString.copyFromUtf8("k"))
+                        .build();
+                return KVGrpc.newBlockingStub(channel).put(put).getHeader().getRevision() - 1;
+            } finally {
+                channel.shutdownNow();
+            }
+        }
+    }
+
+    private static void assertRefused(Path dataDir, @Nullable Path walDir, String... words) {
+        assertThatThrownBy(() -> start(dataDir, walDir).close())
+                .isInstanceOf(StartFailure.class)
+                .hasMessageContainingAll(words);
+    }
+
+    private static List<Path> tree(Path root) throws IOException {
+        try (Stream<Path> paths = Files.walk(root)) {
+            return paths.toList();
+        }
+    }
+
+    private static void copy(Path from, Path to) throws IOException {
+        for (Path path : tree(from)) {
+            Files.copy(path, to.resolve(from.relativize(path)), LinkOption.NOFOLLOW_LINKS);
+        }
+    }
+
+    private static void delete(Path root) throws IOException {
+        for (Path path : tree(root).stream().sorted(Comparator.reverseOrder()).toList()) {
+            Files.delete(path);
+        }
+    }
+
+    private static Map<Path, Integer> fingerprint(Path root) throws IOException {
+        Map<Path, Integer> hashes = new HashMap<>();
+        for (Path path : tree(root)) {
+            hashes.put(path, Files.isRegularFile(path) ? Arrays.hashCode(Files.readAllBytes(path)) : 0);
+        }
+        return hashes;
+    }
+
+    /** Creates what the previous version did for {@code --wal-dir}: a link, and none of the newer files. */
+    private void createLinkedDirectory() throws Exception {
+        assertThat(put(data, null)).isEqualTo(1);
+        for (String name :
+                List.of("owner", "peers", "store/owner", "snap/owner", "wal/owner", "wal/last", "wal/LOCK")) {
+            Files.deleteIfExists(data.resolve(name));
+        }
+        Files.move(data.resolve("wal"), wal);
+        Files.createSymbolicLink(data.resolve("wal"), wal);
+    }
+
+    @Test
+    void a_copy_started_without_the_flag_leaves_the_original_log_alone() throws Exception {
+        assertThat(put(data, wal)).isEqualTo(1);
+        copy(data, copy);
+        Map<Path, Integer> before = fingerprint(wal);
+
+        assertRefused(copy, null, "is missing", wal.toString(), "--wal-dir");
+
+        assertThat(fingerprint(wal)).isEqualTo(before);
+        assertThat(put(data, wal)).isEqualTo(2);
+    }
+
+    @Test
+    void a_log_moves_to_another_disk_and_into_and_out_of_the_data_directory() throws Exception {
+        assertThat(put(data, wal)).isEqualTo(1);
+        Path other = Files.move(wal, directory.resolve("other"));
+        assertThat(put(data, other)).isEqualTo(2);
+        Files.move(other, data.resolve("wal"));
+        assertThat(put(data, null)).isEqualTo(3);
+        assertThat(put(data, data.resolve("wal"))).isEqualTo(4);
+        Files.move(data.resolve("wal"), wal);
+        assertThat(put(data, wal)).isEqualTo(5);
+    }
+
+    @Test
+    void a_new_log_may_be_mounted_inside_the_data_directory() throws Exception {
+        Files.createDirectories(data.resolve("wal/lost+found"));
+
+        assertThat(put(data, data.resolve("wal"))).isEqualTo(1);
+    }
+
+    @Test
+    void a_log_is_copied_together_with_its_data_directory_and_is_never_shared() throws Exception {
+        assertThat(put(data, wal)).isEqualTo(1);
+        copy(data, copy);
+        copy(wal, directory.resolve("log-copy"));
+
+        try (Nightjar _ = start(data, wal)) {
+            assertRefused(copy, wal, wal.toString(), "is used by another process");
+            assertThat(put(copy, directory.resolve("log-copy"))).isEqualTo(2);
+        }
+
+        assertThat(put(data, wal)).isEqualTo(2);
+    }
+
+    @Test
+    void a_link_of_the_previous_version_is_followed_by_the_original_only() throws Exception {
+        createLinkedDirectory();
+        assertThat(put(data, null)).isEqualTo(2);
+        copy(data, copy);
+
+        assertRefused(copy, null, "is a link to the log of", data.toString());
+
+        assertThat(put(data, wal)).isEqualTo(3);
+        assertThat(put(Files.move(data, directory.resolve("moved")), null)).isEqualTo(4);
+    }
+
+    @Test
+    void a_linked_log_of_the_previous_version_can_be_moved() throws Exception {
+        createLinkedDirectory();
+
+        assertThat(put(data, Files.move(wal, directory.resolve("other")))).isEqualTo(2);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"wal", "store", "snap"})
+    void files_of_another_server_with_the_same_ids_are_refused(String part) throws Exception {
+        assertThat(put(data, null)).isEqualTo(1);
+        assertThat(put(copy, null)).isEqualTo(1);
+        delete(data.resolve(part));
+        copy(copy.resolve(part), data.resolve(part));
+
+        assertRefused(data, null, data.resolve(part) + " belongs to", "member remove");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"wal", "wal store", "snap", "snap/vote"})
+    void a_lost_log_or_vote_is_refused(String parts) throws Exception {
+        assertThat(put(data, null)).isEqualTo(1);
+        for (String part : parts.split(" ", -1)) {
+            delete(data.resolve(part));
+        }
+
+        assertRefused(data, null, "is missing", "member remove", "member add");
+    }
+
+    @Test
+    void a_lost_store_is_rebuilt_from_the_log() throws Exception {
+        assertThat(put(data, null)).isEqualTo(1);
+        delete(data.resolve("store"));
+
+        assertThat(put(data, null)).isEqualTo(2);
+    }
+
+    @Test
+    void a_log_that_outlived_its_data_directory_is_not_adopted_by_a_new_one() throws Exception {
+        assertThat(put(data, wal)).isEqualTo(1);
+        delete(data);
+
+        assertRefused(data, wal, "it is not empty");
+        assertRefused(data, wal, "it is not empty");
+    }
+
+    @Test
+    void a_store_that_applied_other_entries_than_the_log_holds_is_refused() throws Exception {
+        assertThat(put(data, null)).isEqualTo(1);
+        copy(data, copy);
+        assertThat(put(copy, null)).isEqualTo(2);
+        start(data, null).close();
+        assertThat(put(data, null)).isEqualTo(2);
+        assertThat(put(data, null)).isEqualTo(3);
+        delete(data.resolve("store"));
+        copy(copy.resolve("store"), data.resolve("store"));
+
+        assertRefused(data, null, "was applied in term", "member remove");
+    }
+}
