@@ -46,8 +46,10 @@ final class LostDataTest {
 
     @BeforeEach
     void start() throws StartFailure {
-        cluster = LocalCluster.start(
-                ClusterSettings.of(3).with("heartbeat-interval", "50").with("election-timeout", "500"));
+        cluster = LocalCluster.start(ClusterSettings.of(3)
+                .with("heartbeat-interval", "50")
+                .with("election-timeout", "500")
+                .with("strict-reconfig-check", "false"));
         a = cluster.member(0);
         b = cluster.member(1);
         c = cluster.member(2);
@@ -134,7 +136,7 @@ final class LostDataTest {
     }
 
     @Test
-    void a_wiped_member_does_not_rejoin_through_a_stale_peer() throws Exception {
+    void a_wiped_member_does_not_rejoin_through_a_stale_peer_until_it_is_replaced() throws Exception {
         stopAllWithStaleC();
         b.wipe();
         Future<LocalMember> stale = startInBackground(c);
@@ -146,6 +148,14 @@ final class LostDataTest {
         }));
 
         assertLastWriteSurvives(stale);
+        try (TextClient client = new TextClient(a)) {
+            client.remove(b);
+            client.add(b.peerUrl());
+        }
+        cluster.rejoin(b.number());
+        try (TextClient client = new TextClient(b)) {
+            assertThat(client.getStale("key")).isEqualTo("second");
+        }
     }
 
     @Test
