@@ -9,7 +9,6 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.server.node.PeerHello.Run;
 import dev.nightjar.server.node.PeerHello.TermStart;
-import dev.nightjar.server.observe.RareLines;
 import dev.nightjar.server.peer.Handshake;
 import dev.nightjar.server.peer.PeerException;
 import java.nio.BufferUnderflowException;
@@ -44,15 +43,20 @@ import org.slf4j.LoggerFactory;
 final class IdentityCheck implements Handshake {
     private static final Logger LOG = LoggerFactory.getLogger(IdentityCheck.class);
 
+    /** Anyone on the peer port can claim to be a member. */
+    private static final int MAX_REJECTED = 100;
+
     private final MemberId self;
     private final PeerLedger ledger;
     private final MemberRegistry registry;
     private final BooleanSupplier hasLeader;
     private final Consumer<Throwable> stop;
-    private final RareLines warnings = new RareLines(System::nanoTime);
 
     // The remaining fields are guarded by this.
     private final Set<Long> oldClusterMembers = new HashSet<>();
+
+    /** Peers whose rejection has been logged; they retry several times a second. */
+    private final Set<Long> rejected = new HashSet<>();
 
     /** Completes when every incarnation in the ledger is on disk. */
     private CompletableFuture<Void> saved = CompletableFuture.completedFuture(null);
@@ -116,6 +120,7 @@ final class IdentityCheck implements Handshake {
                     + ": they have different histories";
             throw theirs.hasLeader() && !ours.hasLeader() ? stop(finding) : warn(peer, finding);
         }
+        rejected.remove(peer.value());
         record(peer, ours, theirs, confirmed);
         return saved;
     }
@@ -201,7 +206,7 @@ final class IdentityCheck implements Handshake {
     }
 
     private PeerException warn(MemberId peer, String finding) {
-        if (warnings.mayTell(finding)) {
+        if (rejected.size() < MAX_REJECTED && rejected.add(peer.value())) {
             LOG.atWarn()
                     .addKeyValue("local-member-id", self.toString())
                     .addKeyValue("remote-peer-id", peer.toString())
