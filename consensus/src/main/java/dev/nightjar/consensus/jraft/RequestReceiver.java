@@ -74,6 +74,7 @@ final class RequestReceiver implements Transport.Receiver {
     private volatile Predicate<Message> filter = _ -> true;
     private volatile Shortcut shortcut = (_, _) -> false;
     private volatile Consumer<MemberId> obituaries = _ -> {};
+    private volatile Predicate<Message> guard = _ -> true;
 
     /** Takes a request on the transport's thread, if that does not hold it up. */
     interface Shortcut {
@@ -106,6 +107,11 @@ final class RequestReceiver implements Transport.Receiver {
     /** Sets which requests reach JRaft; the others are rejected. */
     void setFilter(Predicate<Message> newFilter) {
         filter = newFilter;
+    }
+
+    /** Sets a check that every request must pass before JRaft sees it. */
+    void guardWith(Predicate<Message> newGuard) {
+        guard = newGuard;
     }
 
     /** Closes the door. */
@@ -182,6 +188,9 @@ final class RequestReceiver implements Transport.Receiver {
     private @Nullable Message dispatch(RaftServerService engine, MemberId from, Message message, Answer answer) {
         if (!filter.test(message)) {
             return refusal(RaftError.EBUSY, "this member must not lead");
+        }
+        if (!guard.test(message)) {
+            return refusal(RaftError.EHOSTDOWN, "the request conflicts with the applied state");
         }
         RpcRequestClosure done = new RpcRequestClosure(answer);
         return switch (message) {

@@ -142,9 +142,9 @@ final class StateMachineDriver implements StateMachine {
     }
 
     /** The state machine is about to see an entry. */
-    void handingOver(long index) {
+    void handingOver(long index, long term) {
         applying.begin();
-        ownLog.await(index, () -> failure.get() != null);
+        ownLog.await(index, term, () -> failure.get() != null);
         committedIndex = index;
     }
 

@@ -26,8 +26,9 @@ public final class Corruption {
         return null;
     }
 
-    /** Returns the failure's message, followed by the remedy if corruption caused it. */
+    /** Returns the failure's message, followed by the remedy if corruption caused it and the message has none. */
     static String describe(Throwable failure) {
-        return failure.getMessage() + (find(failure) == null ? "" : "; " + REMEDY);
+        boolean needsRemedy = find(failure) != null && !(failure instanceof MemberLostException);
+        return failure.getMessage() + (needsRemedy ? "; " + REMEDY : "");
     }
 }

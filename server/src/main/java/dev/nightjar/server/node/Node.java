@@ -25,6 +25,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchSurvey;
 import dev.nightjar.core.watch.WatchableStore;
+import dev.nightjar.server.peer.Handshake;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.peer.PeerQueries;
 import io.netty.channel.EventLoop;
@@ -141,7 +142,10 @@ public final class Node implements AutoCloseable {
                 this::submit,
                 () -> isLearner() || parts.consensus.membership().isVoter(),
                 parts.threads.ticker());
-        parts.events.led().thenRunAsync(self::begin, parts.threads.ticker());
+        parts.events
+                .led()
+                .thenCompose(_ -> parts.identityCheck.join())
+                .thenRunAsync(self::begin, parts.threads.ticker());
         return self.published();
     }
 
@@ -312,6 +316,11 @@ public final class Node implements AutoCloseable {
     /** Who this member is. */
     public Identity identity() {
         return parts.files.identity();
+    }
+
+    /** The check that peer connections have to pass. */
+    public Handshake handshake() {
+        return parts.identityCheck;
     }
 
     /** The store's limit in bytes. */
