@@ -106,6 +106,9 @@ public record ConsensusConfig(
         /** The engine's queue has room for this many. */
         public static final int MAX_PROPOSALS_IN_FLIGHT = 1024;
 
+        /** Additional capacity for proposals that are {@linkplain Proposal#isUrgent urgent}. */
+        public static final int MAX_URGENT_PROPOSALS_IN_FLIGHT = 512;
+
         public Limits {
             if (maxEntryBytes < 1 || maxEntryBytes > 128 << 20) {
                 throw new IllegalArgumentException("maxEntryBytes out of range: " + maxEntryBytes);

@@ -12,4 +12,9 @@ public interface Proposal {
      * Consensus#propose} has returned.
      */
     void failed(ProposalFailure failure);
+
+    /** Urgent proposals count against a limit of their own, so that other proposals cannot cause their rejection. */
+    default boolean isUrgent() {
+        return false;
+    }
 }

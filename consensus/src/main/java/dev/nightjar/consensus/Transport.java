@@ -53,11 +53,11 @@ public interface Transport extends AutoCloseable {
     /** Streams of requests that must not hold one another up. */
     enum Lane {
         /**
-         * Entries and heartbeats. Requests to one member must arrive in the order in which they were sent, or not at
+         * Entries and commit notifications. Requests to one member must arrive in the order in which they were sent, or not at
          * all.
          */
         LOG,
-        /** Votes and read barriers: small and urgent, in any order. */
+        /** Votes, heartbeats and read barriers: small and urgent, in any order. */
         CONTROL,
         /** Snapshots: chunks of files, in any order. */
         FILES

@@ -37,6 +37,16 @@ public class RecordingStateMachine implements StateMachine {
     /** A command and what became of it. */
     public static final class Ticket implements Proposal {
         private final CompletableFuture<Long> applied = new CompletableFuture<>();
+        private final boolean urgent;
+
+        private Ticket(boolean urgent) {
+            this.urgent = urgent;
+        }
+
+        @Override
+        public boolean isUrgent() {
+            return urgent;
+        }
 
         /** Completes with the index, or with a {@link ConsensusException}. */
         public CompletableFuture<Long> applied() {
@@ -53,7 +63,15 @@ public class RecordingStateMachine implements StateMachine {
 
     /** Proposes a command. */
     public static Ticket propose(Consensus consensus, String command) {
-        Ticket ticket = new Ticket();
+        return propose(consensus, command, new Ticket(false));
+    }
+
+    /** Proposes an urgent command. */
+    public static Ticket proposeUrgent(Consensus consensus, String command) {
+        return propose(consensus, command, new Ticket(true));
+    }
+
+    private static Ticket propose(Consensus consensus, String command, Ticket ticket) {
         byte[] bytes = command.getBytes(StandardCharsets.UTF_8);
         consensus.propose(ByteBuffer.wrap(bytes), consensus.status().term(), ticket);
         return ticket;

@@ -46,7 +46,12 @@ final class Backlog {
         if (PeerMessages.isProbe(request)) {
             refusing = false;
         }
-        return true;
+        // A commit notification may cover entries that were refused; JRaft would log a mismatch for each.
+        return !refusing || !isBeyondTaken(request.getPrevLogIndex());
+    }
+
+    private synchronized boolean isBeyondTaken(long index) {
+        return !taken.isEmpty() && index > taken.getLast().lastIndex;
     }
 
     /** Whether too much waits, and some of that can be applied without the entries of a request. */

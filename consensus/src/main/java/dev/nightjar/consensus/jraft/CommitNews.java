@@ -13,9 +13,13 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 
 /**
- * Lets followers know soon what is committed. The engine tells them with the next entries or the next heartbeat, and a
- * write that came in by way of a follower would wait for that, as would its watchers. So a follower that has answered
- * all entries is told by a message of its own. Any thread.
+ * Notifies followers of the commit index. JRaft sends it only with the next entries or heartbeat, and a write or a
+ * watcher on a follower would wait for those. Thread-safe.
+ *
+ * <p>A notification is an AppendEntries request without entries, on the same ordered lane as the entries. A follower
+ * that has acknowledged an entry of the leader's term has no conflicting entries left, so its notifications may cover
+ * entries still in flight: a distant follower need not wait for its own acknowledgement to reach the leader. For other
+ * followers they cover only acknowledged entries.
  */
 final class CommitNews {
     private final BiConsumer<MemberId, AppendEntriesRequest> sender;
@@ -36,8 +40,8 @@ final class CommitNews {
     }
 
     /** Entries are sent to a follower. */
-    void sent(MemberId follower) {
-        followers.computeIfAbsent(follower, Follower::new).sent();
+    void sent(MemberId follower, AppendEntriesRequest entries) {
+        followers.computeIfAbsent(follower, Follower::new).sent(entries);
     }
 
     /** Whether a follower keeps up: no more than one request with entries is under way to it. */
@@ -71,15 +75,25 @@ final class CommitNews {
         /** Requests; guarded by this, as is the rest. */
         private int underWay;
 
-        /** Says that the entries end where this follower's certainly do. */
+        /** The last notification or the template for the next; it ends at the last entry that it may cover. */
         private AppendEntriesRequest end = AppendEntriesRequest.getDefaultInstance();
+
+        /** Whether the last response acknowledged an entry of the term of {@link #end}. */
+        private boolean matched;
 
         Follower(MemberId id) {
             this.id = id;
         }
 
-        synchronized void sent() {
-            underWay++;
+        void sent(AppendEntriesRequest entries) {
+            synchronized (this) {
+                underWay++;
+                matched &= entries.getTerm() == end.getTerm();
+                if (matched) {
+                    extendTo(entries);
+                }
+            }
+            tell(); // the commit index may have advanced since JRaft built the request
         }
 
         synchronized boolean keepsUp() {
@@ -89,18 +103,31 @@ final class CommitNews {
         void answered(AppendEntriesRequest entries, boolean taken) {
             synchronized (this) {
                 underWay--;
+                matched = taken && lastOf(entries).getTerm() == entries.getTerm();
                 if (taken) {
-                    long last = entries.getPrevLogIndex() + entries.getEntriesCount();
-                    end = entries.toBuilder()
-                            .clearEntries()
-                            .clearData()
-                            .setPrevLogIndex(last)
-                            .setPrevLogTerm(lastOf(entries).getTerm())
-                            .setCommittedIndex(Math.min(entries.getCommittedIndex(), last))
-                            .build();
+                    extendTo(entries);
+                } else {
+                    end = AppendEntriesRequest.getDefaultInstance();
                 }
             }
             tell();
+        }
+
+        private void extendTo(AppendEntriesRequest entries) {
+            long last = entries.getPrevLogIndex() + entries.getEntriesCount();
+            boolean sameTerm = entries.getTerm() == end.getTerm();
+            if (sameTerm && last <= end.getPrevLogIndex()) {
+                return;
+            }
+            long notified =
+                    Math.max(sameTerm ? end.getCommittedIndex() : 0, Math.min(entries.getCommittedIndex(), last));
+            end = entries.toBuilder()
+                    .clearEntries()
+                    .clearData()
+                    .setPrevLogIndex(last)
+                    .setPrevLogTerm(lastOf(entries).getTerm())
+                    .setCommittedIndex(notified)
+                    .build();
         }
 
         void tell() {
@@ -108,7 +135,7 @@ final class CommitNews {
             synchronized (this) {
                 Committed latest = committed;
                 long index = Math.min(latest.index, end.getPrevLogIndex());
-                if (underWay > 0 || latest.term != end.getTerm() || index <= end.getCommittedIndex()) {
+                if (latest.term != end.getTerm() || index <= end.getCommittedIndex()) {
                     return;
                 }
                 end = end.toBuilder().setCommittedIndex(index).build();

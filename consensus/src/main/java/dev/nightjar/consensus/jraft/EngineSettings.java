@@ -14,7 +14,7 @@ import java.util.concurrent.Executor;
 
 /** The engine's settings, with a reason for each that is not its default. */
 final class EngineSettings {
-    /** Twice the proposals that may be in flight, so that no queue of the engine is ever full. */
+    /** More than the proposals that may be in flight, urgent ones included, so that no queue of the engine is ever full. */
     private static final int RING_SIZE = 2 * ConsensusConfig.Limits.MAX_PROPOSALS_IN_FLIGHT;
 
     /** One group of the log; small groups waste syncs. */

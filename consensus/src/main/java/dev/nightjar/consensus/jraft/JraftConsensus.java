@@ -60,6 +60,7 @@ public final class JraftConsensus implements Consensus {
     private final StateMachineDriver driver;
     private final RequestReceiver receiver;
     private final ProposalWindow window;
+    private final ProposalWindow urgentWindow;
     private final FairVoter node;
     private final MembersView members;
     private final ReadBarriers barriers;
@@ -96,6 +97,9 @@ public final class JraftConsensus implements Consensus {
                 new Backlog(config.limits().backlogBytes(), this::engineAppliedIndex));
         this.window = new ProposalWindow(
                 config.limits().proposalsInFlight(), config.limits().proposalBytesInFlight());
+        this.urgentWindow = new ProposalWindow(
+                ConsensusConfig.Limits.MAX_URGENT_PROPOSALS_IN_FLIGHT,
+                config.limits().proposalBytesInFlight());
         PeerId self = PeerIds.peerOf(config.self());
         // The table of addresses only grows by one entry for each member id of the process.
         NodeManager.getInstance().addAddress(self.getEndpoint());
@@ -201,7 +205,7 @@ public final class JraftConsensus implements Consensus {
         long patience = config.timing().election().toMillis();
         CommitNews commitNews = new CommitNews(
                 (follower, news) -> {
-                    var _ = PeerRpcClient.send(transport, follower, news, patience);
+                    var _ = PeerRpcClient.send(transport, follower, Transport.Lane.LOG, news, patience);
                 },
                 () -> {
                     var _ = barriers.next(); // which is a round of heartbeats
@@ -281,10 +285,11 @@ public final class JraftConsensus implements Consensus {
             if (!role.leading() || role.term() != term) {
                 return ProposalFailure.NOT_LEADER;
             }
-            if (!window.tryEnter(size)) {
+            ProposalWindow share = proposal.isUrgent() ? urgentWindow : window;
+            if (!share.tryEnter(size)) {
                 return ProposalFailure.OVERLOADED;
             }
-            node.propose(new Task(command, new ProposalClosure(proposal, size, window), term));
+            node.propose(new Task(command, new ProposalClosure(proposal, size, share), term));
             return null;
         } finally {
             gate.readLock().unlock();
@@ -364,7 +369,7 @@ public final class JraftConsensus implements Consensus {
             if (initialized) {
                 node.join();
             }
-            if (!window.awaitEmpty(CLOSE_LIMIT)) {
+            if (!window.awaitEmpty(CLOSE_LIMIT) || !urgentWindow.awaitEmpty(CLOSE_LIMIT)) {
                 LOG.warn("proposals were left without an answer");
             }
         } catch (InterruptedException e) {

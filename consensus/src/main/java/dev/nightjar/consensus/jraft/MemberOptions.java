@@ -24,7 +24,9 @@ final class MemberOptions extends NodeOptions {
         observer = config.instruments().logObserver();
         heartbeats = new Heartbeats(
                 config.timing().heartbeat().toNanos(), config.instruments().ticker(), observer);
-        sendWindow = new SendWindow(getRaftOptions(), config.limits().backlogBytes());
+        sendWindow =
+                new SendWindow(config.limits().backlogBytes(), config.timing().election());
+        setRaftOptions(sendWindow);
         this.transport = transport;
         this.commitNews = commitNews;
     }

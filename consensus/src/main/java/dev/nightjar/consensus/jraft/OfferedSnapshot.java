@@ -20,14 +20,19 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Queue;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -40,10 +45,24 @@ final class OfferedSnapshot implements IncomingFiles.Source {
     /** The leader, as {@link PeerIds} names it, and the number under which it keeps the snapshot open. */
     private static final Pattern ADDRESS = Pattern.compile("remote://(m[0-9a-f]{1,16}:1)/(\\d{1,19})");
 
+    /** Requests in flight: 7 MiB, or 140 MB/s at a round trip of 50 ms. */
+    private static final int MAX_REQUESTS = 8;
+
+    /** One request is in flight per this much round-trip time. Nearby there is only one, which CopyPace relies on. */
+    private static final long NANOS_PER_REQUEST = TimeUnit.MILLISECONDS.toNanos(5);
+
+    private record Chunk(String name, long offset, CompletableFuture<ByteBuffer> response) {}
+
     private final Transport transport;
     private final String address;
     private final MemberId leader;
     private final long readerId;
+    private final Map<String, Long> fileSizes = new HashMap<>();
+
+    /** Requests for consecutive chunks of one file, oldest first. */
+    private final Queue<Chunk> requested = new ArrayDeque<>();
+
+    private long minLatencyNanos = Long.MAX_VALUE;
     private volatile CompletableFuture<ByteBuffer> underWay = new CompletableFuture<>();
     private volatile boolean canceled;
 
@@ -95,6 +114,7 @@ final class OfferedSnapshot implements IncomingFiles.Source {
             }
             String identity =
                     leader + " " + name + " " + bytes + " " + (meta.hasChecksum() ? meta.getChecksum() : address);
+            fileSizes.put(name, bytes);
             files.add(new IncomingFiles.Wanted(name, UUID.nameUUIDFromBytes(identity.getBytes(UTF_8)), bytes));
         }
         return files;
@@ -103,18 +123,26 @@ final class OfferedSnapshot implements IncomingFiles.Source {
     /** @throws CancellationException after {@link #cancel} */
     @Override
     public ByteBuffer read(String name, long offset) throws IOException {
-        GetFileRequest request = GetFileRequest.newBuilder()
-                .setReaderId(readerId)
-                .setFilename(name)
-                .setOffset(offset)
-                .setCount(RequestReceiver.MAX_CHUNK_BYTES)
-                .build();
-        underWay = PeerRpcClient.send(transport, leader, request, PIECE_LIMIT.toMillis());
+        Chunk next = requested.peek();
+        if (next != null && (next.offset != offset || !next.name.equals(name))) {
+            requested.clear();
+        }
+        long startNanos = System.nanoTime();
+        boolean isRoundTrip = requested.isEmpty();
+        if (isRoundTrip) {
+            request(name, offset);
+        }
+        readAhead(name, offset);
+        underWay = requested.remove().response;
         if (canceled) {
             throw new CancellationException();
         }
         try {
-            return switch (PeerMessages.decode(underWay.join())) {
+            ByteBuffer response = underWay.join();
+            if (isRoundTrip) {
+                minLatencyNanos = Math.min(minLatencyNanos, System.nanoTime() - startNanos);
+            }
+            return switch (PeerMessages.decode(response)) {
                 case GetFileResponse piece
                 when !piece.hasErrorResponse() -> piece.getData().asReadOnlyByteBuffer();
                 case GetFileResponse refusal ->
@@ -126,6 +154,25 @@ final class OfferedSnapshot implements IncomingFiles.Source {
             throw new NotSentException(
                     Objects.requireNonNullElse(e.getCause(), e).getMessage());
         }
+    }
+
+    private void readAhead(String name, long offset) {
+        int depth = Math.clamp(minLatencyNanos / NANOS_PER_REQUEST, 1, MAX_REQUESTS);
+        long size = fileSizes.getOrDefault(name, 0L);
+        for (int i = requested.size(); i < depth && offset + (long) i * RequestReceiver.MAX_CHUNK_BYTES < size; i++) {
+            request(name, offset + (long) i * RequestReceiver.MAX_CHUNK_BYTES);
+        }
+    }
+
+    private void request(String name, long offset) {
+        GetFileRequest request = GetFileRequest.newBuilder()
+                .setReaderId(readerId)
+                .setFilename(name)
+                .setOffset(offset)
+                .setCount(RequestReceiver.MAX_CHUNK_BYTES)
+                .build();
+        long timeoutMillis = PIECE_LIMIT.toMillis() * (requested.size() + 1);
+        requested.add(new Chunk(name, offset, PeerRpcClient.send(transport, leader, request, timeoutMillis)));
     }
 
     /** Ends the read that is under way, and all later ones. */

@@ -88,9 +88,19 @@ final class PeerMessages {
         }
     }
 
-    /** The lane on which a request travels. */
+    /**
+     * The lane on which a request travels. Heartbeats refer only to acknowledged entries, so they can overtake those in
+     * flight.
+     */
     static Lane laneOf(Message request) {
-        return Kind.of(request).lane;
+        boolean isHeartbeat =
+                request instanceof AppendEntriesRequest append && append.getEntriesCount() == 0 && !append.hasData();
+        return isHeartbeat ? Lane.CONTROL : Kind.of(request).lane;
+    }
+
+    /** Whether an encoded message claims to be an AppendEntries request. */
+    static boolean isAppend(ByteBuffer bytes) {
+        return bytes.remaining() >= HEADER_BYTES && bytes.get(bytes.position() + 4) == Kind.APPEND_ENTRIES.number;
     }
 
     /** Whether a leader asks where to go on with entries. The engine marks that by data of no bytes. */

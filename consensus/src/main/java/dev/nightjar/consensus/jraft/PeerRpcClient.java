@@ -6,7 +6,6 @@ package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.ReplicatorGroup;
 import com.alipay.sofa.jraft.error.RemotingException;
-import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.option.RpcOptions;
 import com.alipay.sofa.jraft.rpc.InvokeCallback;
 import com.alipay.sofa.jraft.rpc.InvokeContext;
@@ -45,7 +44,7 @@ final class PeerRpcClient implements RpcClient {
     private volatile CommitNews commitNews = new CommitNews((_, _) -> {}, () -> {});
     private volatile Heartbeats heartbeats = new Heartbeats(0, () -> 0, LogObserver.NONE);
     private volatile LogObserver observer = LogObserver.NONE;
-    private volatile SendWindow sendWindow = new SendWindow(new RaftOptions(), 0);
+    private volatile SendWindow sendWindow = new SendWindow(0, Duration.ZERO);
 
     /** Snapshots that members are loading from this one. */
     private final Map<MemberId, Call> installing = new ConcurrentHashMap<>();
@@ -105,6 +104,8 @@ final class PeerRpcClient implements RpcClient {
         CompletableFuture<ByteBuffer> response = send(transport, call.target, message, timeoutMillis);
         if (message instanceof InstallSnapshotRequest) {
             SnapshotTransfers.watch(observer.snapshotTo(call.target), response);
+        } else if (message instanceof AppendEntriesRequest append && append.getEntriesCount() > 0) {
+            commitNews.sent(call.target, append); // after the send, so that no notification overtakes the entries
         }
         var _ = response.whenComplete(call::arrived);
         call.sender = null;
@@ -113,12 +114,14 @@ final class PeerRpcClient implements RpcClient {
     /** Sends a message; never throws. */
     static CompletableFuture<ByteBuffer> send(
             Transport transport, MemberId target, Message message, long timeoutMillis) {
+        return send(transport, target, PeerMessages.laneOf(message), message, timeoutMillis);
+    }
+
+    /** Sends a message on a given lane; never throws. */
+    static CompletableFuture<ByteBuffer> send(
+            Transport transport, MemberId target, Transport.Lane lane, Message message, long timeoutMillis) {
         try {
-            return transport.send(
-                    target,
-                    PeerMessages.laneOf(message),
-                    PeerMessages.encode(message),
-                    Duration.ofMillis(timeoutMillis));
+            return transport.send(target, lane, PeerMessages.encode(message), Duration.ofMillis(timeoutMillis));
         } catch (RuntimeException e) {
             return CompletableFuture.failedFuture(e);
         }
@@ -129,6 +132,7 @@ final class PeerRpcClient implements RpcClient {
         private final MemberId target;
         private final Message request;
         private final InvokeCallback callback;
+        private final long sentNanos = System.nanoTime();
 
         /** Who sends it, and until that is done holds locks that the answer needs. */
         private volatile @Nullable Thread sender = Thread.currentThread();
@@ -139,8 +143,7 @@ final class PeerRpcClient implements RpcClient {
             this.callback = callback;
             if (request instanceof AppendEntriesRequest append) {
                 if (append.getEntriesCount() > 0) {
-                    commitNews.sent(target);
-                    sendWindow.sending(append.getData().size());
+                    sendWindow.sending(target, append.getData().size());
                 } else {
                     heartbeats.sent(target, append.getTerm());
                 }
@@ -189,9 +192,22 @@ final class PeerRpcClient implements RpcClient {
         }
 
         private void finish(@Nullable Message answer, @Nullable Throwable failure) {
-            if (request instanceof AppendEntriesRequest append && append.getEntriesCount() == 0) {
+            if (request instanceof AppendEntriesRequest append && append.getEntriesCount() > 0) {
+                boolean accepted = isSuccess(answer);
+                long latencyNanos = System.nanoTime() - sentNanos;
+                sendWindow.completed(
+                        target, append.getData().size(), accepted, latencyNanos, () -> deliver(answer, failure));
+                commitNews.answered(target, append, accepted);
+                return;
+            }
+            if (request instanceof AppendEntriesRequest) {
                 heartbeats.answered(target); // before the engine hears of it, which may send the next one at once
             }
+            deliver(answer, failure);
+            installing.remove(target, this);
+        }
+
+        private void deliver(@Nullable Message answer, @Nullable Throwable failure) {
             if (answer == null) {
                 callback.complete(null, toRemoting(failure));
             } else if (isOvertaken(answer)) {
@@ -200,10 +216,6 @@ final class PeerRpcClient implements RpcClient {
                 logEnds.heard(target, answer);
                 callback.complete(answer, null);
             }
-            if (request instanceof AppendEntriesRequest append && append.getEntriesCount() > 0) {
-                commitNews.answered(target, append, isSuccess(answer));
-            }
-            installing.remove(target, this);
         }
 
         /**

@@ -72,7 +72,9 @@ class QuickNode extends NodeImpl {
     /** @param executor for what is not short, or has to wait for the lock */
     QuickNode(String group, PeerId self, Executor executor) {
         super(group, self);
-        proposals = new SerialExecutor(executor, ConsensusConfig.Limits.MAX_PROPOSALS_IN_FLIGHT);
+        proposals = new SerialExecutor(
+                executor,
+                ConsensusConfig.Limits.MAX_PROPOSALS_IN_FLIGHT + ConsensusConfig.Limits.MAX_URGENT_PROPOSALS_IN_FLIGHT);
         EngineTasks.serve(group, executor);
     }
 

@@ -41,18 +41,18 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Takes requests of other members and gives them to the engine: those of one member's log lane in order, all others side
- * by side. Off the transport's threads, but for short ones of the log lane.
+ * by side. Off the transport's threads, except for heartbeats and short ones of the log lane.
  */
 final class RequestReceiver implements Transport.Receiver {
     private static final Logger LOG = LoggerFactory.getLogger(RequestReceiver.class);
 
-    /** Many times what a leader has under way, see SendWindow. */
+    /** Twice what a leader has in flight, see SendWindow. */
     static final int LOG_REQUESTS_PER_MEMBER = 512;
 
     /** Members have one each, as a rule; a fixed number, as anybody on the port of members may name many. */
     private static final int LOG_LANES = 64;
 
-    /** Votes, barriers and chunks that are being answered; a cluster of seven needs a dozen. */
+    /** Votes, heartbeats, barriers and chunks that are being answered; a cluster of seven needs a few dozen. */
     static final int OTHER_REQUESTS = 256;
 
     /**
@@ -136,7 +136,12 @@ final class RequestReceiver implements Transport.Receiver {
                         throw new RejectedExecutionException("more than " + OTHER_REQUESTS + " requests");
                     }
                     var _ = answer.response.whenComplete((_, _) -> others.release());
-                    executor.execute(() -> handle(current, from, request, answer));
+                    Runnable task = () -> handle(current, from, request, answer);
+                    boolean isHeartbeat =
+                            PeerMessages.isAppend(request) && request.remaining() <= QuickNode.SHORT_BYTES;
+                    if (!isHeartbeat || !shortcut.tryHere(from, task)) {
+                        executor.execute(task);
+                    }
                 }
             }
         } catch (RejectedExecutionException e) {

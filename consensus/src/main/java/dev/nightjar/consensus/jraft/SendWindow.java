@@ -5,37 +5,85 @@
 package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.option.RaftOptions;
+import dev.nightjar.consensus.CongestionWindow;
+import dev.nightjar.consensus.MemberId;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Bounds the bytes that a leader has under way to one follower, which it keeps in memory until they are answered. The
- * engine counts messages only, and an entry is never split: so it gets as many messages as fit if all are as large as the
- * largest so far. Small entries lose little by that, as more of them share a message. Any thread.
+ * JRaft's options, with a limit on the bytes in flight to each follower. Thread-safe.
+ *
+ * <p>JRaft limits only the number of messages, with one option for all followers. A replicator reads that option before
+ * each message, on the thread that has just sent its previous message or is handling its response. Those two events
+ * tell this class which follower is meant, so that a slow follower does not hold back the others. A replicator that
+ * reads the option at any other time was waiting for new entries, and therefore had capacity left.
  */
-final class SendWindow {
-    /** While entries are small: enough that none of those which the members have in flight waits for an answer. */
-    static final int MOST_MESSAGES = 32;
+final class SendWindow extends RaftOptions {
 
-    /** So that the network carries one while the follower writes another. */
-    static final int FEWEST_MESSAGES = 2;
+    /** Enough for a message every two milliseconds at a round trip of half a second. */
+    static final int MAX_MESSAGES = 256;
 
-    /** The engine has one of each message, and the transport another. */
+    /** The limit of a full window. JRaft also resets a replicator when more responses than this are out of order. */
+    static final int MIN_MESSAGES = 2;
+
+    /** 640 MB/s at a round trip of 50 ms, and less than the transport queues for one connection. */
+    private static final long MAX_BYTES = 32L << 20;
+
+    /** JRaft and the transport each hold a copy of a message. */
     private static final int COPIES = 2;
 
-    private final RaftOptions engine;
-    private final long limitBytes;
+    private static final ThreadLocal<Boolean> FILLED_BY_LAST_SEND = new ThreadLocal<>();
+    private static final ScopedValue<CongestionWindow> RESPONDING = ScopedValue.newInstance();
 
-    /** @param engine is looked at before each message */
-    SendWindow(RaftOptions engine, long limitBytes) {
-        this.engine = engine;
-        this.limitBytes = limitBytes;
-        engine.setMaxReplicatorInflightMsgs(MOST_MESSAGES);
+    private final long maxBytes;
+    private final Duration electionTimeout;
+
+    /** Each window is guarded by itself. */
+    private final Map<MemberId, CongestionWindow> windows = new ConcurrentHashMap<>();
+
+    /** @param memoryBytes the memory that messages to one follower may occupy */
+    SendWindow(long memoryBytes, Duration electionTimeout) {
+        this.maxBytes = Math.min(MAX_BYTES, memoryBytes / COPIES);
+        this.electionTimeout = electionTimeout;
     }
 
-    /** Entries of so many bytes are sent. If two threads cross here, the next large message puts it right. */
-    void sending(int bytes) {
-        int fitting = Math.clamp(limitBytes / COPIES / Math.max(1, bytes), FEWEST_MESSAGES, MOST_MESSAGES);
-        if (fitting < engine.getMaxReplicatorInflightMsgs()) {
-            engine.setMaxReplicatorInflightMsgs(fitting);
+    /** Records that the current thread sends entries to a follower. */
+    void sending(MemberId follower, int bytes) {
+        CongestionWindow window = windowOf(follower);
+        synchronized (window) {
+            window.sent(bytes);
+            FILLED_BY_LAST_SEND.set(window.isFull());
         }
+    }
+
+    /** Releases the bytes of a message, and runs JRaft's handler for its response or failure. */
+    void completed(MemberId follower, int bytes, boolean accepted, long latencyNanos, Runnable handler) {
+        CongestionWindow window = windowOf(follower);
+        synchronized (window) {
+            if (accepted) {
+                window.acknowledged(bytes, latencyNanos);
+            } else {
+                window.failed(bytes);
+            }
+        }
+        ScopedValue.where(RESPONDING, window).run(handler);
+    }
+
+    private CongestionWindow windowOf(MemberId follower) {
+        return windows.computeIfAbsent(follower, _ -> new CongestionWindow(maxBytes, electionTimeout));
+    }
+
+    @Override
+    public int getMaxReplicatorInflightMsgs() {
+        boolean full = Boolean.TRUE.equals(FILLED_BY_LAST_SEND.get());
+        FILLED_BY_LAST_SEND.set(false);
+        if (RESPONDING.isBound()) {
+            CongestionWindow window = RESPONDING.get();
+            synchronized (window) {
+                full = window.isFull();
+            }
+        }
+        return full ? MIN_MESSAGES : MAX_MESSAGES;
     }
 }

@@ -53,6 +53,14 @@ final class BacklogTest {
     }
 
     @Test
+    void after_a_refusal_only_commit_notifications_for_refused_entries_are_refused() {
+        assertThat(backlog.admits(entry(13, 50))).isFalse();
+        AppendEntriesRequest.Builder empty = AppendEntriesRequest.newBuilder();
+        assertThat(backlog.admits(empty.setPrevLogIndex(13).buildPartial())).isFalse();
+        assertThat(backlog.admits(empty.setPrevLogIndex(12).buildPartial())).isTrue();
+    }
+
+    @Test
     void the_entry_by_which_a_new_leader_commits_what_waits_is_taken() {
         assertThat(backlog.admits(entry(13, 10))).isTrue();
     }

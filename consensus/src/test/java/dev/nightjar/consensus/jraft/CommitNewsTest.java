@@ -31,7 +31,7 @@ final class CommitNewsTest {
 
     @Test
     void a_follower_that_has_all_entries_is_told_when_they_are_committed() {
-        news.sent(one);
+        news.sent(one, entries(11, 12));
         news.answered(one, entries(11, 12), true);
         assertThat(told).isEmpty();
         news.committed(TERM, 12);
@@ -43,8 +43,8 @@ final class CommitNewsTest {
 
     @Test
     void a_follower_that_answers_late_is_told_then_and_not_of_what_it_lacks() {
-        news.sent(one);
-        news.sent(other);
+        news.sent(one, entries(11, 12));
+        news.sent(other, entries(11, 12));
         news.committed(TERM, 15);
         assertThat(told).isEmpty();
         news.answered(one, entries(11, 12), true);
@@ -53,19 +53,31 @@ final class CommitNewsTest {
     }
 
     @Test
-    void a_follower_that_gets_more_entries_learns_it_from_them() {
-        news.sent(one);
-        news.sent(one);
-        news.committed(TERM, 12);
+    void a_follower_that_matches_the_leader_is_notified_while_entries_are_in_flight() {
+        news.sent(one, entries(11, 11));
         news.answered(one, entries(11, 11), true);
-        assertThat(told).isEmpty();
-        news.answered(one, entries(12, 12).toBuilder().setCommittedIndex(12).build(), true);
-        assertThat(told).as("the entries said so").isEmpty();
+        news.sent(one, entries(12, 12));
+        assertThat(told).as("the entries carry commit index 11").isEmpty();
+        news.committed(TERM, 12);
+        assertThat(told).containsExactly(one + " has 12 of term 3, 12 committed, entries: 0, data: false");
+        news.answered(one, entries(12, 12), true);
+        assertThat(told).hasSize(1);
+    }
+
+    @Test
+    void a_follower_that_may_have_conflicting_entries_is_notified_only_of_what_it_acknowledged() {
+        AppendEntriesRequest.Builder ofEarlierTerm = entries(11, 11).toBuilder();
+        ofEarlierTerm.getEntriesBuilder(0).setTerm(TERM - 1);
+        news.sent(one, ofEarlierTerm.build());
+        news.answered(one, ofEarlierTerm.build(), true);
+        news.sent(one, entries(12, 12));
+        news.committed(TERM, 12);
+        assertThat(told).containsExactly(one + " has 11 of term 2, 11 committed, entries: 0, data: false");
     }
 
     @Test
     void what_a_follower_had_in_another_term_does_not_count() {
-        news.sent(one);
+        news.sent(one, entries(11, 12));
         news.answered(one, entries(11, 12), true);
         news.committed(TERM + 1, 12);
         assertThat(told).isEmpty();
@@ -73,7 +85,7 @@ final class CommitNewsTest {
 
     @Test
     void heartbeats_tell_of_entries_that_are_no_commands() {
-        news.sent(one);
+        news.sent(one, entries(11, 12));
         AppendEntriesRequest.Builder noCommand = entries(11, 11).toBuilder();
         noCommand.getEntriesBuilder(0).setType(EntryType.ENTRY_TYPE_CONFIGURATION);
         news.answered(one, noCommand.build(), true);

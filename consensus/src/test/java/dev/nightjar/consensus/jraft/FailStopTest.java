@@ -240,12 +240,14 @@ class FailStopTest {
                                 RecordingStateMachine.propose(consensus, "x").applied()))
                         .isEqualTo(ProposalFailure.OVERLOADED);
             }
+            accepted.add(
+                    RecordingStateMachine.proposeUrgent(consensus, "urgent").applied());
             release.countDown();
             for (CompletableFuture<Long> future : accepted) {
                 future.get(60, TimeUnit.SECONDS);
             }
             RecordingStateMachine.propose(consensus, "after").applied().get(60, TimeUnit.SECONDS);
-            assertThat(machine.commands()).containsExactly("c0", "c1", "c2", "c3", "after");
+            assertThat(machine.commands()).containsExactly("c0", "c1", "c2", "c3", "urgent", "after");
             assertThatThrownBy(() -> RecordingStateMachine.propose(consensus, "y".repeat(101)))
                     .isInstanceOf(IllegalArgumentException.class);
         }

@@ -9,12 +9,22 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.option.RaftOptions;
+import com.alipay.sofa.jraft.rpc.RpcRequests.GetFileRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.GetFileResponse;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotMetaTable;
+import com.google.protobuf.ByteString;
+import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Transport;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -46,6 +56,52 @@ final class OfferedSnapshotTest {
                 .isEqualTo(idOf("remote://m1:1/8", "a", Files.createLink(directory.resolve("link"), file)))
                 .isNotEqualTo(idOf("remote://m1:1/8", "a", file("second", LARGE)))
                 .isNotEqualTo(idOf("remote://m2:1/7", "a", file));
+    }
+
+    /** Responds to each request after 100 ms with one byte, the number of the chunk. */
+    private static final class DistantLeader implements Transport {
+        final List<Long> requestedChunks = new ArrayList<>();
+
+        @Override
+        public void start(Receiver receiver) {}
+
+        @Override
+        public CompletableFuture<ByteBuffer> send(MemberId target, Lane lane, ByteBuffer request, Duration timeout) {
+            try {
+                long chunk =
+                        ((GetFileRequest) PeerMessages.decode(request)).getOffset() / RequestReceiver.MAX_CHUNK_BYTES;
+                requestedChunks.add(chunk);
+                GetFileResponse response = GetFileResponse.newBuilder()
+                        .setEof(false)
+                        .setData(ByteString.copyFrom(new byte[] {(byte) chunk}))
+                        .build();
+                return new CompletableFuture<ByteBuffer>()
+                        .completeOnTimeout(PeerMessages.encode(response), 100, TimeUnit.MILLISECONDS);
+            } catch (IOException e) {
+                return CompletableFuture.failedFuture(e);
+            }
+        }
+
+        @Override
+        public void close() {}
+    }
+
+    @Test
+    void chunks_are_requested_ahead_from_a_distant_leader_and_only_once() throws IOException {
+        int chunks = 10;
+        LocalSnapshotMetaTable table = new LocalSnapshotMetaTable(new RaftOptions());
+        Path file = file("large", chunks * RequestReceiver.MAX_CHUNK_BYTES);
+        table.addFile("a", SnapshotFiles.describe(file, SnapshotMeta.getDefaultInstance()));
+        DistantLeader leader = new DistantLeader();
+        OfferedSnapshot offered = new OfferedSnapshot(leader, "remote://m1:1/7");
+        assertThat(offered.files(table)).hasSize(1);
+        for (int i = 0; i < chunks; i++) {
+            assertThat(offered.read("a", (long) i * RequestReceiver.MAX_CHUNK_BYTES)
+                            .get())
+                    .isEqualTo((byte) i);
+            assertThat(leader.requestedChunks).hasSize(Math.min(chunks, i + 8));
+        }
+        assertThat(leader.requestedChunks).doesNotHaveDuplicates();
     }
 
     @Test

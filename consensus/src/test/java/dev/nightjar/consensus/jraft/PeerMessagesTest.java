@@ -46,7 +46,11 @@ class PeerMessagesTest {
         assertThat(PeerMessages.decode(PeerMessages.encode(APPEND))).isEqualTo(APPEND);
         ErrorResponse error = ErrorResponse.newBuilder().setErrorCode(7).build();
         assertThat(PeerMessages.decode(PeerMessages.encode(error))).isEqualTo(error);
-        assertThat(PeerMessages.laneOf(APPEND)).isEqualTo(Lane.LOG);
+        assertThat(PeerMessages.laneOf(APPEND)).as("a heartbeat").isEqualTo(Lane.CONTROL);
+        assertThat(PeerMessages.laneOf(
+                        APPEND.toBuilder().setData(ByteString.EMPTY).build()))
+                .as("a probe")
+                .isEqualTo(Lane.LOG);
         RequestVoteRequest vote = RequestVoteRequest.newBuilder()
                 .setGroupId("g")
                 .setServerId("m1:1")
