@@ -84,6 +84,10 @@ final class CallInput implements MessageAssembler.Sink {
         }
     }
 
+    void expandWindow(int bytes) {
+        connection.expandWindow(stream, bytes);
+    }
+
     private void resume() {
         if (isFlowing() && !assembler.isDelivering()) {
             assembler.resume();

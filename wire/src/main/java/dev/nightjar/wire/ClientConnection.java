@@ -47,6 +47,9 @@ final class ClientConnection extends Http2ConnectionHandler implements ClientStr
 
     private static final long PING = 0x7468_6572_653f_3f3fL;
 
+    /** Limits the bytes per round trip. It costs no memory, because messages are delivered as they arrive. */
+    private static final int WINDOW_BYTES = 16 << 20;
+
     private final StreamClient.Limits limits;
     private final Http2Headers request;
     private final Listener listener;
@@ -55,7 +58,7 @@ final class ClientConnection extends Http2ConnectionHandler implements ClientStr
     /** What was sent before there was a connection. */
     private final Queue<ByteBuf> early = new ArrayDeque<>();
 
-    private @Nullable Channel channel;
+    private @Nullable Future<Channel> connecting;
     private @Nullable ChannelHandlerContext context;
     private @Nullable Future<?> pings;
     private int streamId;
@@ -74,9 +77,7 @@ final class ClientConnection extends Http2ConnectionHandler implements ClientStr
         super(
                 decoder,
                 encoder,
-                new Http2Settings()
-                        .initialWindowSize(ServerConnectionBuilder.WINDOW_BYTES)
-                        .pushEnabled(false),
+                new Http2Settings().initialWindowSize(WINDOW_BYTES).pushEnabled(false),
                 true);
         this.limits = limits;
         this.request = request;
@@ -93,30 +94,22 @@ final class ClientConnection extends Http2ConnectionHandler implements ClientStr
 
     // ---- life ----
 
-    /** The channel that is being connected. */
-    void uses(Channel chosen) {
-        channel = chosen;
+    /** Adopts the connection attempt, which is cancelled or closed when the call ends. */
+    void uses(Future<Channel> attempt) {
+        connecting = attempt;
     }
 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) throws Exception {
         context = ctx;
         super.handlerAdded(ctx);
-        if (ctx.channel().isActive()) { // behind TLS, which was there first
-            begin(ctx);
-        }
-    }
-
-    @Override
-    public void channelActive(ChannelHandlerContext ctx) throws Exception {
-        super.channelActive(ctx);
-        begin(ctx);
+        begin(ctx); // the channel is connected already
     }
 
     private void begin(ChannelHandlerContext ctx) throws Http2Exception {
         Http2Stream whole = connection().connectionStream();
         int window = decoder().flowController().windowSize(whole);
-        decoder().flowController().incrementWindowSize(whole, ServerConnectionBuilder.WINDOW_BYTES - window);
+        decoder().flowController().incrementWindowSize(whole, WINDOW_BYTES - window);
         streamId = connection().local().incrementAndGetNextStreamId();
         encoder().writeHeaders(ctx, streamId, request, 0, false, ctx.newPromise());
         sendEarly();
@@ -154,8 +147,8 @@ final class ClientConnection extends Http2ConnectionHandler implements ClientStr
         if (pings != null) {
             pings.cancel(false);
         }
-        if (channel != null) {
-            channel.close();
+        if (connecting != null) {
+            Connector.abort(connecting);
         }
         listener.onClosed(reason);
     }

@@ -195,6 +195,11 @@ final class GrpcCall extends StreamCall implements RawCall, StreamOwner {
     }
 
     @Override
+    public void expandWindow(int bytes) {
+        input.expandWindow(bytes);
+    }
+
+    @Override
     public void read(boolean enabled) {
         input.read(enabled);
     }

@@ -4,12 +4,10 @@
  */
 package dev.nightjar.wire;
 
-import io.netty.bootstrap.Bootstrap;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
-import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelInitializer;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.handler.codec.http.DefaultFullHttpRequest;
 import io.netty.handler.codec.http.FullHttpResponse;
@@ -21,6 +19,7 @@ import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpObjectAggregator;
 import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.ssl.SslContext;
+import io.netty.util.concurrent.Future;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
@@ -33,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 @SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
 public final class PageClient {
     private final EventLoops loops;
-    private final Lookups lookups;
+    private final Executor lookups;
     private final int mostBytes;
 
     /** What a server has answered. */
@@ -45,7 +44,7 @@ public final class PageClient {
      */
     public PageClient(EventLoops loops, Executor lookups, int mostBytes) {
         this.loops = loops;
-        this.lookups = new Lookups(lookups);
+        this.lookups = lookups;
         this.mostBytes = mostBytes;
     }
 
@@ -64,46 +63,30 @@ public final class PageClient {
                 .set(HttpHeaderNames.HOST, (host.indexOf(':') < 0 ? host : "[" + host + "]") + ":" + port)
                 .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
         var page = new CompletableFuture<Page>();
-        ChannelFuture connecting = new Bootstrap()
-                .group(loops.group())
-                .channel(loops.clientChannel(address))
-                .resolver(lookups)
-                .handler(new ChannelInitializer<Channel>() {
-                    @Override
-                    protected void initChannel(Channel channel) {
-                        if (tls != null) {
-                            channel.pipeline().addLast(tls.newHandler(channel.alloc(), host, port));
-                        }
-                        channel.pipeline()
-                                .addLast(
-                                        new HttpClientCodec(),
-                                        new HttpObjectAggregator(mostBytes),
-                                        new Answer(request, page));
-                    }
-                })
-                .connect(loops.nativeAddress(address));
+        Future<Channel> connecting =
+                Connector.connect(loops, loops.all().getFirst(), lookups, new Connector.Destination(address, 0, null));
         connecting.addListener(connected -> {
             if (!connected.isSuccess()) {
                 page.completeExceptionally(connected.cause());
+                return;
             }
+            Channel channel = connecting.getNow();
+            channel.pipeline().addLast(new HttpClientCodec(), new HttpObjectAggregator(mostBytes), new Answer(page));
+            if (tls != null) {
+                channel.pipeline().addFirst(tls.newHandler(channel.alloc(), host, port));
+            }
+            channel.writeAndFlush(request).addListener(ChannelFutureListener.FIRE_EXCEPTION_ON_FAILURE);
         });
-        page.whenComplete((_, _) -> connecting.channel().close());
+        page.whenComplete((_, _) -> Connector.abort(connecting));
         return page;
     }
 
-    /** Sends the request and waits for what comes. */
+    /** Waits for the response. */
     private static final class Answer extends SimpleChannelInboundHandler<FullHttpResponse> {
-        private final DefaultFullHttpRequest request;
         private final CompletableFuture<Page> page;
 
-        Answer(DefaultFullHttpRequest request, CompletableFuture<Page> page) {
-            this.request = request;
+        Answer(CompletableFuture<Page> page) {
             this.page = page;
-        }
-
-        @Override
-        public void channelActive(ChannelHandlerContext ctx) {
-            ctx.writeAndFlush(request);
         }
 
         @Override

@@ -73,6 +73,12 @@ public interface RawCall extends CallConnection {
     /** Stops (false) or resumes (true) delivery of the client's messages; they stay under flow control meanwhile. */
     void read(boolean enabled);
 
+    /**
+     * Raises the flow-control window of this call and its connection, for a trusted client that streams bulk data over
+     * a long link. The server buffers up to this much while delivery is stopped. Does nothing without HTTP/2.
+     */
+    default void expandWindow(int bytes) {}
+
     /** What happens to a call. */
     interface Listener {
         /** Hears nothing: for a call that was finished before it began. */

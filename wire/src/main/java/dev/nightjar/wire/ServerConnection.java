@@ -343,6 +343,19 @@ final class ServerConnection extends Http2ConnectionHandler {
         }
     }
 
+    /** See {@link RawCall#expandWindow}. */
+    void expandWindow(Http2Stream stream, int bytes) {
+        var windows = decoder().flowController();
+        try {
+            for (Http2Stream each : List.of(connection().connectionStream(), stream)) {
+                windows.incrementWindowSize(each, Math.max(0, bytes - windows.initialWindowSize(each)));
+            }
+            output.requestFlush();
+        } catch (Http2Exception e) {
+            onError(ctx(), true, e);
+        }
+    }
+
     // ---- writing ----
 
     @Override

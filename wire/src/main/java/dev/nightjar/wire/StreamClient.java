@@ -5,12 +5,8 @@
 package dev.nightjar.wire;
 
 import io.grpc.Status;
-import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
-import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelInitializer;
-import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.handler.codec.http2.DefaultHttp2Headers;
@@ -19,6 +15,8 @@ import io.netty.handler.ssl.ApplicationProtocolNames;
 import io.netty.handler.ssl.ApplicationProtocolNegotiationHandler;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslHandler;
+import io.netty.util.concurrent.Future;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.time.Duration;
@@ -38,7 +36,7 @@ public final class StreamClient {
     private static final WriteBufferWaterMark WRITES = new WriteBufferWaterMark(64 * 1024, 512 * 1024);
 
     private final EventLoops loops;
-    private final Lookups lookups;
+    private final Executor lookups;
     private final Limits limits;
 
     /**
@@ -54,11 +52,20 @@ public final class StreamClient {
      * @param address unresolved, if there is only a name
      * @param fullMethod {@code package.Service/Name}
      * @param tls null for plaintext; it must offer {@code h2}, as {@link WireTls#alpn} does
+     * @param attempt counts earlier failures, so that each address of a name gets its turn to be tried first
+     * @param fallback is tried after the addresses of a name, also if the name does not resolve
      */
     public record Target(
             SocketAddress address,
             String fullMethod,
-            @Nullable SslContext tls) {
+            @Nullable SslContext tls,
+            int attempt,
+            @Nullable InetAddress fallback) {
+
+        /** A first attempt. */
+        public Target(SocketAddress address, String fullMethod, @Nullable SslContext tls) {
+            this(address, fullMethod, tls, 0, null);
+        }
 
         /** The server's name, for its certificate. */
         private String host() {
@@ -73,7 +80,7 @@ public final class StreamClient {
     /** @param lookups runs the search for the addresses of host names, which blocks */
     public StreamClient(EventLoops loops, Executor lookups, Limits limits) {
         this.loops = loops;
-        this.lookups = new Lookups(lookups);
+        this.lookups = lookups;
         this.limits = limits;
     }
 
@@ -85,21 +92,13 @@ public final class StreamClient {
     public ClientStream open(
             EventLoop loop, Target target, Map<String, String> headers, ClientStream.Listener listener) {
         ClientConnection connection = ClientConnection.create(limits, request(target, headers), listener);
-        ChannelFuture connecting = new Bootstrap()
-                .group(loop)
-                .channel(loops.clientChannel(target.address()))
-                .resolver(lookups)
-                .option(ChannelOption.WRITE_BUFFER_WATER_MARK, WRITES)
-                .handler(new ChannelInitializer<Channel>() {
-                    @Override
-                    protected void initChannel(Channel channel) {
-                        prepare(channel, target, connection);
-                    }
-                })
-                .connect(loops.nativeAddress(target.address()));
-        connection.uses(connecting.channel());
+        Future<Channel> connecting = Connector.connect(
+                loops, loop, lookups, new Connector.Destination(target.address(), target.attempt(), target.fallback()));
+        connection.uses(connecting);
         connecting.addListener(connected -> {
-            if (!connected.isSuccess()) {
+            if (connected.isSuccess()) {
+                prepare(connecting.getNow(), target, connection);
+            } else {
                 connection.broke(connected.cause());
             }
         });
@@ -120,6 +119,7 @@ public final class StreamClient {
     }
 
     private static void prepare(Channel channel, Target target, ClientConnection connection) {
+        channel.config().setWriteBufferWaterMark(WRITES);
         SslContext tls = target.tls();
         if (tls == null) {
             channel.pipeline().addLast(connection);
@@ -127,7 +127,8 @@ public final class StreamClient {
         }
         SslHandler handler = tls.newHandler(channel.alloc(), target.host(), target.port());
         handler.setHandshakeTimeoutMillis(0); // there is a limit for all of the opening
-        channel.pipeline().addLast(Peers.TLS, handler).addLast(new Agreement(connection));
+        // Adding the TLS handler starts the handshake, so the handler for its outcome has to be there first.
+        channel.pipeline().addLast(new Agreement(connection)).addFirst(Peers.TLS, handler);
     }
 
     /** Waits until both ends have agreed on HTTP/2. */

@@ -123,6 +123,23 @@ class StreamClientTest {
     }
 
     @Test
+    void an_expanded_window_lets_more_bytes_be_in_flight() throws Exception {
+        RawHandler stalled = (call, _) -> {
+            call.expandWindow(8 * ServerConnectionBuilder.WINDOW_BYTES);
+            call.read(false);
+            return RawCall.Listener.DEAF;
+        };
+        try (var port = TestPort.openOn(EventLoops.create(1), builder -> builder.raw("test.Echo/Stalled", stalled))) {
+            Call call = call(port, "Stalled");
+            for (int i = 0; i < 4; i++) {
+                call.send(new byte[ServerConnectionBuilder.WINDOW_BYTES]);
+                assertThat(call.sent.poll(60, TimeUnit.SECONDS)).isNotNull();
+            }
+            assertThat(call.closed).isNotDone();
+        }
+    }
+
+    @Test
     void a_host_is_found_by_its_name() throws Exception {
         try (var port = TestPort.open()) {
             var byName = InetSocketAddress.createUnresolved(

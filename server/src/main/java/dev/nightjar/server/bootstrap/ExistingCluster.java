@@ -41,7 +41,8 @@ final class ExistingCluster {
             throws ConfigException, BootstrapException {
         String name = config.member().name();
         listed.checkListed(name);
-        RunningMembers.Cluster found = new RunningMembers(config.peer()).ask(listed.urlsOfOthers(name), ANSWER_LIMIT);
+        RunningMembers.Cluster found =
+                new RunningMembers(config.peer()).askWhenResolved(listed.urlsOfOthers(name), ANSWER_LIMIT);
         if (found == null) {
             throw new BootstrapException("cannot fetch cluster info from peer urls: could not retrieve cluster"
                     + " information from the given URLs");

@@ -8,7 +8,6 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.Discovery;
 import dev.nightjar.server.config.InitialCluster;
-import dev.nightjar.server.config.InitialCluster.HostResolver;
 import dev.nightjar.server.config.MemberIds;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerConfig.ClusterState;
@@ -45,8 +44,8 @@ public final class FirstStart {
             }
             InitialCluster listed = listed(config);
             return switch (config.cluster().state()) {
-                case NEW -> NewCluster.begin(config, listed, HostResolver.SYSTEM);
-                case EXISTING -> ExistingCluster.join(config, listed, HostResolver.SYSTEM);
+                case NEW -> NewCluster.begin(config, listed, new RetryingResolver());
+                case EXISTING -> ExistingCluster.join(config, listed, new RetryingResolver());
             };
         } catch (ConfigException | UnusableFilesException e) {
             throw new BootstrapException(String.valueOf(e.getMessage()), e);
@@ -57,7 +56,7 @@ public final class FirstStart {
         InitialCluster initial = config.cluster().initial();
         Discovery discovery = config.cluster().discovery();
         if (!discovery.srv().isEmpty()) {
-            return new ServiceRecords(ServiceRecords.SYSTEM, HostResolver.SYSTEM).list(config);
+            return new ServiceRecords(ServiceRecords.SYSTEM, new RetryingResolver()).list(config);
         }
         if (discovery.endpoints().isEmpty()) {
             return initial;

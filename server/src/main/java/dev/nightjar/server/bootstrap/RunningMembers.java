@@ -8,6 +8,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.server.config.InitialCluster.HostResolver;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.http.PeerFrontend;
@@ -75,6 +76,31 @@ record RunningMembers(ServerConfig.Peer peer) {
             return null;
         } finally {
             loops.close();
+        }
+    }
+
+    /** Like {@link #ask}, but tries again for a while if nobody responds and some of the names do not resolve yet. */
+    @Nullable
+    Cluster askWhenResolved(List<ServerUrl> urls, Duration limit) throws BootstrapException {
+        RetryingResolver retries = new RetryingResolver();
+        List<ServerUrl> remaining = urls;
+        while (true) {
+            List<ServerUrl> unresolved = new ArrayList<>();
+            for (ServerUrl url : remaining) {
+                boolean resolves = url.scheme().local()
+                        || !HostResolver.SYSTEM.addresses(url.host()).isEmpty();
+                Cluster found = resolves ? ask(List.of(url), limit) : null;
+                if (found != null) {
+                    return found;
+                }
+                if (!resolves) {
+                    unresolved.add(url);
+                }
+            }
+            if (!retries.awaitRetry(unresolved.stream().map(ServerUrl::host).toList())) {
+                return null;
+            }
+            remaining = unresolved;
         }
     }
 

@@ -53,8 +53,9 @@ record ServiceRecords(String servers, HostResolver hosts) {
             String service = (scheme.secure() ? "_etcd-server-ssl" : "_etcd-server")
                     + (discovery.srvName().isEmpty() ? "" : "-" + discovery.srvName());
             try {
-                for (ServerUrl url : urls(scheme, service + "._tcp." + discovery.srv())) {
-                    String member = isAmong(config.peer().advertiseUrls(), url) ? name : url.authority();
+                List<ServerUrl> urls = urls(scheme, service + "._tcp." + discovery.srv());
+                for (ServerUrl url : urls) {
+                    String member = isAmong(config.peer().advertiseUrls(), url, urls) ? name : url.authority();
                     members.computeIfAbsent(member, _ -> new ArrayList<>()).add(url);
                     LOG.atInfo().addKeyValue("node", member + "=" + url).log("got bootstrap from DNS for etcd-server");
                 }
@@ -72,8 +73,9 @@ record ServiceRecords(String servers, HostResolver hosts) {
         return new InitialCluster(members, config.cluster().initial().token());
     }
 
-    private boolean isAmong(List<ServerUrl> advertised, ServerUrl url) {
-        return advertised.stream().anyMatch(own -> hosts.samePlace(own, url));
+    /** An advertised URL that is listed literally needs no lookup, which could wait for another member's name. */
+    private boolean isAmong(List<ServerUrl> advertised, ServerUrl url, List<ServerUrl> listed) {
+        return advertised.stream().anyMatch(own -> listed.contains(own) ? own.equals(url) : hosts.samePlace(own, url));
     }
 
     @SuppressWarnings({"BanJNDI", "JdkObsolete"}) // the provider for DNS makes texts of records, never objects

@@ -6,10 +6,10 @@ package dev.nightjar.server.config;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.wire.HostNames;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -84,6 +84,12 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
 
     /** The name of the member that has just these URLs, null if there is none. */
     public @Nullable String nameOf(List<ServerUrl> urls, HostResolver resolver) {
+        // An exact match needs no lookup, which could wait for the name of a member that is down.
+        String exact = firstMatch(urls, Set::of);
+        return exact != null ? exact : firstMatch(urls, resolver);
+    }
+
+    private @Nullable String firstMatch(List<ServerUrl> urls, HostResolver resolver) {
         for (Map.Entry<String, List<ServerUrl>> member : members.entrySet()) {
             if (without(member.getValue(), urls, resolver).isEmpty()
                     && without(urls, member.getValue(), resolver).isEmpty()) {
@@ -118,7 +124,7 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
     private static List<ServerUrl> without(List<ServerUrl> from, List<ServerUrl> these, HostResolver resolver) {
         List<ServerUrl> rest = new ArrayList<>();
         for (ServerUrl url : from) {
-            if (these.stream().noneMatch(other -> resolver.samePlace(url, other))) {
+            if (!these.contains(url) && these.stream().noneMatch(other -> resolver.samePlace(url, other))) {
                 rest.add(url);
             }
         }
@@ -156,7 +162,7 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
         /** Asks the system. */
         HostResolver SYSTEM = host -> {
             try {
-                return Arrays.stream(InetAddress.getAllByName(host))
+                return HostNames.resolve(host).stream()
                         .map(InetAddress::getHostAddress)
                         .collect(Collectors.toSet());
             } catch (UnknownHostException e) {

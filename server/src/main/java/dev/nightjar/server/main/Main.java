@@ -13,6 +13,7 @@ import dev.nightjar.server.config.Usage;
 import dev.nightjar.server.config.Version;
 import dev.nightjar.server.observe.LogMarkers;
 import dev.nightjar.server.observe.Logging;
+import dev.nightjar.wire.HostNames;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.List;
@@ -57,6 +58,7 @@ public final class Main {
     }
 
     public static void main(String[] arguments) throws InterruptedException {
+        HostNames.disableJvmCache();
         Main program = new Main(new NightjarLauncher(), System.out, System.err);
         Logging.takePrintedLines();
         int code = program.run(List.of(arguments), System.getenv());

@@ -11,6 +11,8 @@ import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -26,10 +28,14 @@ final class LaneRequests implements RawCall.Listener {
     private static final long MAX_BYTES =
             Math.min(64L << 20, Runtime.getRuntime().maxMemory() / 16);
 
+    /** The flow-control window, which limits the bytes per round trip. */
+    private static final int WINDOW_BYTES = (int) Math.min(16L << 20, MAX_BYTES / 2);
+
     private static final Status REPLACED = Status.ABORTED.withDescription("the member has come again");
 
     private final RawCall call;
     private final MemberId from;
+    private final @Nullable InetAddress address;
     private final LaneService service;
     private final PeerObserver.Traffic traffic;
     private CompletableFuture<Void> formerEnded = CompletableFuture.completedFuture(null);
@@ -42,6 +48,13 @@ final class LaneRequests implements RawCall.Listener {
         this.call = call;
         this.from = from;
         this.service = service;
+        this.address = call.remoteAddress() instanceof InetSocketAddress inet ? inet.getAddress() : null;
+    }
+
+    /** Where the stream comes from; null for a Unix socket. Any thread. */
+    @Nullable
+    InetAddress address() {
+        return address;
     }
 
     /** Asks for requests once the member's former stream has ended. */
@@ -49,6 +62,7 @@ final class LaneRequests implements RawCall.Listener {
         formerEnded = former;
         var _ = former.thenRun(() -> call.loop().execute(() -> {
             if (!over) {
+                call.expandWindow(WINDOW_BYTES);
                 call.send(PeerFrames.welcome(System.currentTimeMillis()));
             }
         }));

@@ -13,8 +13,10 @@ import dev.nightjar.wire.RawHandler;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.handler.codec.http2.Http2Headers;
+import java.net.InetAddress;
 import java.nio.ByteBuffer;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
@@ -106,6 +108,11 @@ final class LaneService implements RawHandler {
                 requests.expel();
             }
         });
+    }
+
+    /** The IP address that a member's current stream comes from. */
+    Optional<InetAddress> addressOf(MemberId member) {
+        return Optional.ofNullable(current.get(member)).map(LaneRequests::address);
     }
 
     /** A member's stream is over. */

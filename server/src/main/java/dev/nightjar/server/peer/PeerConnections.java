@@ -92,10 +92,10 @@ public final class PeerConnections implements PeerNetwork {
         this.pings = Duration.ofMillis(silence.toMillis() / 2);
         var client =
                 new StreamClient(loops, lookups, new StreamClient.Limits(PeerFrames.MAX_MESSAGE_BYTES, silence, pings));
-        dialer = new PeerDialer(new Caller(clusterId, self), book, client, tls);
         for (PeerLane lane : PeerLane.values()) {
             services.put(lane, new LaneService(clusterId, self, book, observer));
         }
+        dialer = new PeerDialer(new Caller(clusterId, self), book, client, tls, service(PeerLane.CONTROL)::addressOf);
         care = loops.all().getFirst().scheduleAtFixedRate(this::tend, 0, CARE_MILLIS, TimeUnit.MILLISECONDS);
     }
 

@@ -11,19 +11,28 @@ import dev.nightjar.wire.StreamClient;
 import io.netty.channel.EventLoop;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.handler.ssl.SslContext;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.NoRouteToHostException;
 import java.net.SocketAddress;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
  * Opens streams to members, wherever the address book has them at that moment. Called on the loops.
  *
  * @param self who calls
+ * @param inboundAddresses where a member's own connection to this one comes from, if it has one
  */
-record PeerDialer(Caller self, AddressBook book, StreamClient client, Supplier<SslContext> tls) {
+record PeerDialer(
+        Caller self,
+        AddressBook book,
+        StreamClient client,
+        Supplier<SslContext> tls,
+        Function<MemberId, Optional<InetAddress>> inboundAddresses) {
 
     /** The name of a lane's method. */
     static String method(PeerLane lane) {
@@ -47,7 +56,12 @@ record PeerDialer(Caller self, AddressBook book, StreamClient client, Supplier<S
         SocketAddress address = url.scheme().local()
                 ? new DomainSocketAddress(url.socketPath())
                 : InetSocketAddress.createUnresolved(url.host(), url.port());
-        var place = new StreamClient.Target(address, method(lane), url.scheme().secure() ? tls.get() : null);
+        // DNS may lag behind a member that has moved. Its inbound address is tried only every other time, because
+        // behind NAT another server may accept connections there.
+        int round = attempt / urls.size();
+        InetAddress fallback = round % 2 == 1 ? inboundAddresses.apply(target).orElse(null) : null;
+        var place = new StreamClient.Target(
+                address, method(lane), url.scheme().secure() ? tls.get() : null, round / 2, fallback);
         return client.open(loop, place, self.headers(target, book.own()), listener);
     }
 }

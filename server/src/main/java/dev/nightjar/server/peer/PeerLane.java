@@ -6,14 +6,16 @@ package dev.nightjar.server.peer;
 
 /** Kinds of requests between members that must not hold one another up; each has a connection of its own. */
 public enum PeerLane {
-    /** Entries of the log and heartbeats. */
+    /** Entries of the log and commit notifications. */
     LOG,
-    /** Votes and read barriers: small and urgent. */
+    /** Votes, heartbeats and read barriers: small and urgent. */
     CONTROL,
     /** Pieces of snapshot files. */
     FILES,
     /** Writes for the leader to put into the log. */
     WRITES,
+    /** The same for lease, alarm and membership commands, which must not wait behind clients' writes. */
+    URGENT,
     /** What members ask each other now and then: versions, hashes, whether a learner may vote. */
     QUERIES
 }

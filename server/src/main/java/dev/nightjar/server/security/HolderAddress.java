@@ -4,10 +4,10 @@
  */
 package dev.nightjar.server.security;
 
+import dev.nightjar.wire.HostNames;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.security.cert.X509Certificate;
-import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -54,7 +54,7 @@ final class HolderAddress {
 
     private static boolean leadsTo(String host, InetAddress address) {
         try {
-            return Arrays.asList(InetAddress.getAllByName(host)).contains(address);
+            return HostNames.resolve(host).contains(address);
         } catch (UnknownHostException e) {
             return false;
         }

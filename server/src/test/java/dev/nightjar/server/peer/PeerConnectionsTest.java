@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -139,6 +140,15 @@ class PeerConnectionsTest {
     }
 
     @Test
+    void a_member_whose_name_does_not_resolve_is_reached_where_it_connects_from() throws Exception {
+        Peer _ = peers.start(2);
+        int port = peers.urls(TWO).getFirst().port();
+        peers.urls.put(TWO, List.of(ServerUrl.parse("http://two.invalid:" + port)));
+        Peer one = peers.start(1);
+        awaitConnection(one, TWO, true);
+    }
+
+    @Test
     void it_is_found_out_at_once_that_a_process_has_ended() throws Exception {
         Peer one = peers.start(1);
         List<MemberId> ended = new CopyOnWriteArrayList<>();
@@ -182,9 +192,14 @@ class PeerConnectionsTest {
         RawStream(TestPeers peers) {
             loop = peers.loops.all().getFirst();
             var client = new StreamClient(peers.loops, Runnable::run, new StreamClient.Limits(1000, LONG, LONG));
-            var dialer = new PeerDialer(new Caller(TestPeers.CLUSTER, ONE), peers, client, () -> {
-                throw new IllegalStateException("no TLS");
-            });
+            var dialer = new PeerDialer(
+                    new Caller(TestPeers.CLUSTER, ONE),
+                    peers,
+                    client,
+                    () -> {
+                        throw new IllegalStateException("no TLS");
+                    },
+                    _ -> Optional.empty());
             loop.execute(() -> {
                 try {
                     stream.complete(dialer.dial(TWO, PeerLane.LOG, 0, loop, this));

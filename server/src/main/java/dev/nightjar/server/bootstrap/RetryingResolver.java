@@ -1,0 +1,51 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.bootstrap;
+
+import dev.nightjar.server.config.InitialCluster.HostResolver;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.locks.LockSupport;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Waits for names that do not resolve yet, because a pod's DNS record appears only after the pod has started. All
+ * lookups share one time limit. Used by the thread that starts a server.
+ */
+final class RetryingResolver implements HostResolver {
+
+    private static final Logger LOG = LoggerFactory.getLogger(RetryingResolver.class);
+
+    private static final Duration INTERVAL = Duration.ofSeconds(1);
+
+    /** Thirty seconds, as in etcd. */
+    private int retriesLeft = 30;
+
+    @Override
+    public Set<String> addresses(String host) {
+        Set<String> addresses = SYSTEM.addresses(host);
+        while (addresses.isEmpty() && awaitRetry(List.of(host))) {
+            addresses = SYSTEM.addresses(host);
+        }
+        return addresses;
+    }
+
+    /** Waits before the next lookup of these names; false if there are none or the time is up. */
+    boolean awaitRetry(Collection<String> unresolved) {
+        if (unresolved.isEmpty() || retriesLeft == 0) {
+            return false;
+        }
+        retriesLeft--;
+        LOG.atWarn()
+                .addKeyValue("host", String.join(",", unresolved))
+                .addKeyValue("retry-interval", INTERVAL)
+                .log("failed to resolve URL Host");
+        LockSupport.parkNanos(INTERVAL.toNanos());
+        return !Thread.currentThread().isInterrupted();
+    }
+}
