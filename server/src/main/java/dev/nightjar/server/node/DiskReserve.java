@@ -61,6 +61,7 @@ final class DiskReserve implements AutoCloseable {
     private final CountDownLatch closing = new CountDownLatch(1);
     private volatile long held;
     private volatile boolean touched;
+    private volatile long sampledUsableBytes;
     private volatile long touchedNanos;
     /** When it was last said that writes wait. Guarded by this. */
     private long toldNanos;
@@ -97,6 +98,19 @@ final class DiskReserve implements AutoCloseable {
     /** Whether what adds data is to be refused. */
     boolean isTouched() {
         return touched;
+    }
+
+    /**
+     * The bytes of entries that may be in flight. They have to be written even if the disk fills meanwhile, so unless it
+     * is far from full they must fit into the reserve.
+     */
+    long maxBytesInFlight() {
+        return Math.max(BYTES / 4, sampledUsableBytes / 256);
+    }
+
+    /** Updates {@link #maxBytesInFlight}. May block. */
+    void sampleFreeSpace() {
+        sampledUsableBytes = disk.usableBytes();
     }
 
     /** Whether a write that waits is to be refused although it was taken: it would use up what is left. */

@@ -28,6 +28,11 @@ final class ForwardedEntry implements Proposal {
     private static final byte OPEN = 2;
 
     private final CompletableFuture<ByteBuffer> answer = new CompletableFuture<>();
+    private final boolean urgent;
+
+    ForwardedEntry(boolean urgent) {
+        this.urgent = urgent;
+    }
 
     /** What the sender asks for. */
     static ByteBuffer request(long term, ByteBuffer entry) {
@@ -64,6 +69,11 @@ final class ForwardedEntry implements Proposal {
     /** The log hands it over here. */
     void committed() {
         answer(COMMITTED);
+    }
+
+    @Override
+    public boolean isUrgent() {
+        return urgent;
     }
 
     @Override

@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 /** What a member does by itself, again and again or when something happens, beside what clients ask for. */
 final class Housekeeping {
     private static final long EXPIRY_CHECK_MILLIS = 500;
+    private static final long FREE_SPACE_CHECK_MILLIS = 1000;
 
     /** Short beside an election, after which entries have to go to another leader. */
     private static final long ROUTER_CHECK_MILLIS = 100;
@@ -65,6 +66,7 @@ final class Housekeeping {
             parts.router.expire();
             parts.batcher.expire(timeoutNanos);
         });
+        parts.threads.readEvery(FREE_SPACE_CHECK_MILLIS, parts.files.reserve()::sampleFreeSpace);
         parts.threads.every(ROUTER_CHECK_MILLIS, parts.router::tick);
         parts.threads.every(LEASE_CHECK_MILLIS, parts.leaseKeeper::tick);
         MembershipKeeper keeper = new MembershipKeeper(
@@ -97,7 +99,7 @@ final class Housekeeping {
     /** A member that cannot go on takes no more writes, also while nobody has closed it yet. */
     @SuppressWarnings("FutureReturnValueIgnored") // the callback is the whole reaction
     private static void closeWhen(
-            CompletableFuture<Throwable> stopped, ProposalBatcher proposals, ProposalRouter entries) {
+            CompletableFuture<Throwable> stopped, ProposalQueues proposals, ProposalRouter entries) {
         stopped.thenRun(() -> {
             proposals.close();
             entries.close();

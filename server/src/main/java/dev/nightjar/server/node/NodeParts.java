@@ -35,7 +35,7 @@ final class NodeParts {
     final Consensus consensus;
     final PeerNetwork network;
     final ProposalRouter router;
-    final ProposalBatcher batcher;
+    final ProposalQueues batcher;
     final ReadBarrier readBarrier;
     final PeerQueries queries;
     final LearnerReadiness readiness;
@@ -77,8 +77,8 @@ final class NodeParts {
                 new EngineTransport(network));
         this.router = new ProposalRouter(own, consensus, network, System::nanoTime, settings.requestTimeout());
         network.serve(PeerLane.WRITES, router::forwarded);
-        this.batcher = new ProposalBatcher(
-                own, router::propose, System::nanoTime, files.reserve()::refuses, ProposalBatcher.bytesFor(heapBytes));
+        network.serve(PeerLane.URGENT, router::forwardedUrgent);
+        this.batcher = new ProposalQueues(kind -> newBatcher(own, kind.maxPendingBytes(heapBytes)));
         this.leaseKeeper = new LeaseKeeper(registries.lessor(), System::nanoTime, batcher::submit, threads.ticker());
         this.readBarrier = new ReadBarrier(consensus, settings.requestTimeout());
         this.queries = new PeerQueries(network);
@@ -92,6 +92,17 @@ final class NodeParts {
                 files.identity().memberId(),
                 batcher::submit,
                 threads.ticker());
+    }
+
+    private ProposalBatcher newBatcher(OwnEntries own, long maxPendingBytes) {
+        // A quarter may be in flight, where each entry is copied several times.
+        var pipeline = new ProposalPipeline(
+                maxPendingBytes / 4,
+                files.reserve()::maxBytesInFlight,
+                settings.timing().election(),
+                threads.ticker());
+        return new ProposalBatcher(
+                own, router::propose, System::nanoTime, files.reserve()::refuses, maxPendingBytes, pipeline);
     }
 
     FreshSnapshot freshSnapshot() {

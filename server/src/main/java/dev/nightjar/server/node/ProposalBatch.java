@@ -77,6 +77,11 @@ final class ProposalBatch {
         return writes;
     }
 
+    /** See {@link ProposalClass#isUrgent}; all writes of an entry have the same class. */
+    boolean isUrgent() {
+        return ProposalClass.of(writes.getFirst().type()).isUrgent();
+    }
+
     long proposedNanos() {
         return proposedNanos;
     }

@@ -21,12 +21,12 @@ import java.util.function.Predicate;
 /**
  * Turns single writes into log entries.
  *
- * <p>Writes queue up while an entry is in flight and leave together with the next one: the busier the server, the
- * fuller its entries. One entry is in flight at a time, up to {@value #MAX_DEPTH} when more than a full entry waits.
+ * <p>Writes queue up until the {@link ProposalPipeline} admits the next entry, and leave together: the busier the server,
+ * the fuller its entries.
  * Writes that fill an entry by themselves have a queue of their own, which takes turns with the other one: what is
- * small, such as the renewal of a lease, does not wait behind all of them.
+ * small does not wait behind all of them.
  *
- * <p>Any thread may submit; whoever finds the batcher idle forms the next entry, so no thread is needed. The queue is
+ * <p>Any thread may submit; whoever finds the batcher idle forms the next entry. The queue is
  * bounded: a write that finds it full is refused with {@link ApiError#TOO_MANY_REQUESTS}.
  */
 final class ProposalBatcher {
@@ -39,27 +39,21 @@ final class ProposalBatcher {
     /** Bytes of the largest write: far above any sensible request, and what the log takes as one entry. */
     static final int MAX_WRITE_BYTES = ConsensusConfig.Limits.DEFAULT.maxEntryBytes() - CommandCodec.ENTRY_HEADER_BYTES;
 
-    /** Entries in flight under load. */
-    static final int MAX_DEPTH = 4;
-
     /** Writes waiting or in flight, as many as etcd lets its log run ahead of its state. */
     static final int MAX_PENDING = 5000;
-
-    /** Bytes of writes waiting or in flight: eighty of the largest requests, or what a slow disk writes in seconds. */
-    private static final long MAX_PENDING_BYTES = 128L << 20;
 
     private final OwnEntries entries;
     private final Consumer<ProposalBatch> router;
     private final LongSupplier nanoClock;
     private final Predicate<PendingWrite> noSpaceFor;
     private final long maxPendingBytes;
+    private final ProposalPipeline pipeline;
     private final Queue<PendingWrite> small = new ConcurrentLinkedQueue<>();
     private final Queue<PendingWrite> large = new ConcurrentLinkedQueue<>();
     private final AtomicInteger pending = new AtomicInteger();
     private final AtomicLong pendingBytes = new AtomicLong();
     private final AtomicInteger queued = new AtomicInteger();
     private final AtomicLong queuedBytes = new AtomicLong();
-    private final AtomicInteger inFlight = new AtomicInteger();
 
     /** Held by the one thread that takes from the queue, until the entry that it forms is on its way. */
     private final AtomicBoolean taking = new AtomicBoolean();
@@ -73,27 +67,21 @@ final class ProposalBatcher {
      * @param entries those that have not ended
      * @param router brings them into the log, see {@link ProposalRouter}
      * @param noSpaceFor whether a write has to be refused as the disk is full, also if it was taken before
-     * @param maxPendingBytes beyond which only a write that finds nothing waiting is taken, see {@link #bytesFor}
+     * @param maxPendingBytes beyond which only a write that finds nothing waiting is taken
      */
     ProposalBatcher(
             OwnEntries entries,
             Consumer<ProposalBatch> router,
             LongSupplier nanoClock,
             Predicate<PendingWrite> noSpaceFor,
-            long maxPendingBytes) {
+            long maxPendingBytes,
+            ProposalPipeline pipeline) {
         this.entries = entries;
         this.router = router;
         this.nanoClock = nanoClock;
         this.noSpaceFor = noSpaceFor;
         this.maxPendingBytes = maxPendingBytes;
-    }
-
-    /**
-     * How much may wait with a heap of this size: an eighth of it, which may become a quarter, as the collector gives a
-     * write of a little more than half a region a whole one.
-     */
-    static long bytesFor(long heapBytes) {
-        return Math.min(MAX_PENDING_BYTES, heapBytes / 8);
+        this.pipeline = pipeline;
     }
 
     /**
@@ -119,8 +107,11 @@ final class ProposalBatcher {
         }
         write.submitted(nanoClock.getAsLong());
         (bytes < MAX_BATCH_BYTES ? small : large).add(write);
-        queuedBytes.addAndGet(bytes);
-        if (queued.getAndIncrement() == 0) {
+        long queuedBytesBefore = queuedBytes.getAndAdd(bytes);
+        int queuedBefore = queued.getAndIncrement();
+        boolean fillsEntry = !isFullEntry(queuedBefore, queuedBytesBefore)
+                && isFullEntry(queuedBefore + 1, queuedBytesBefore + bytes);
+        if (queuedBefore == 0 || fillsEntry) {
             write.loop().execute(this::form);
         }
     }
@@ -150,7 +141,7 @@ final class ProposalBatcher {
     /** What becomes of an entry cannot be known for now: the next one need not wait for it. */
     void released(ProposalBatch batch) {
         if (batch.leaveFlight()) {
-            inFlight.decrementAndGet();
+            pipeline.completed(batch.bytes(), nanoClock.getAsLong() - batch.proposedNanos());
             form();
         }
     }
@@ -195,8 +186,11 @@ final class ProposalBatcher {
     }
 
     private boolean mayPropose() {
-        long fullEntries = Math.max(queued.get() / MAX_BATCH_WRITES, queuedBytes.get() / MAX_BATCH_BYTES);
-        return inFlight.get() <= Math.min(MAX_DEPTH - 1, fullEntries);
+        return pipeline.admits(isFullEntry(queued.get(), queuedBytes.get()), nanoClock.getAsLong(), this::form);
+    }
+
+    private static boolean isFullEntry(int writes, long bytes) {
+        return writes >= MAX_BATCH_WRITES || bytes >= MAX_BATCH_BYTES;
     }
 
     /** Takes the oldest writes out of the queue for as long as they meet the condition. */
@@ -240,8 +234,8 @@ final class ProposalBatcher {
             return;
         }
         leftQueue(writes.size(), bytes);
-        inFlight.incrementAndGet();
         ProposalBatch batch = new ProposalBatch(this, entries.next(), writes, nanoClock.getAsLong());
+        pipeline.sent(bytes, batch.proposedNanos());
         entries.add(batch);
         router.accept(batch);
     }

@@ -7,6 +7,7 @@ package dev.nightjar.server.node;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.ProposalFailure;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.server.node.ProposalBatch.Stage;
@@ -18,6 +19,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -80,9 +82,18 @@ final class ProposalRouter {
 
     /** Puts an entry of another member into the log, if this one leads in the term that the other one believes in. */
     CompletableFuture<ByteBuffer> forwarded(MemberId from, ByteBuffer request) {
+        return forwarded(from, request, false);
+    }
+
+    /** The same for an entry of an {@linkplain ProposalClass#isUrgent urgent} class. */
+    CompletableFuture<ByteBuffer> forwardedUrgent(MemberId from, ByteBuffer request) {
+        return forwarded(from, request, true);
+    }
+
+    private CompletableFuture<ByteBuffer> forwarded(MemberId from, ByteBuffer request, boolean urgent) {
         try {
             long term = ForwardedEntry.takeTerm(from, request);
-            ForwardedEntry entry = new ForwardedEntry();
+            ForwardedEntry entry = new ForwardedEntry(urgent);
             consensus.propose(request, term, entry);
             return entry.answer();
         } catch (RuntimeException e) {
@@ -137,12 +148,30 @@ final class ProposalRouter {
             return;
         }
         if (status.leading()) {
-            consensus.propose(batch.encode(), sent.term(), failure -> failed(batch, sent, failure));
+            consensus.propose(
+                    batch.encode(), sent.term(), new LocalProposal(batch.isUrgent(), why -> failed(batch, sent, why)));
         } else {
-            ByteBuffer request = ForwardedEntry.request(sent.term(), batch.encode());
-            var _ = network.send(leader, PeerLane.WRITES, request, timeout)
-                    .whenComplete((answer, failure) -> answered(batch, sent, answer, failure));
+            forward(batch, sent, leader, batch.isUrgent() ? PeerLane.URGENT : PeerLane.WRITES);
         }
+    }
+
+    private record LocalProposal(boolean isUrgent, Consumer<ProposalFailure> onFailure) implements Proposal {
+        @Override
+        public void failed(ProposalFailure failure) {
+            onFailure.accept(failure);
+        }
+    }
+
+    private void forward(ProposalBatch batch, Stage sent, MemberId leader, PeerLane lane) {
+        ByteBuffer request = ForwardedEntry.request(sent.term(), batch.encode());
+        var _ = network.send(leader, lane, request, timeout).whenComplete((answer, failure) -> {
+            if (lane == PeerLane.URGENT && answer == null && !hasLeft(failure)) {
+                // A leader of an earlier version does not serve this lane. The request was never sent.
+                forward(batch, sent, leader, PeerLane.WRITES);
+            } else {
+                answered(batch, sent, answer, failure);
+            }
+        });
     }
 
     private void answered(ProposalBatch batch, Stage sent, @Nullable ByteBuffer answer, @Nullable Throwable failure) {

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.server.testing;
 
-import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.config.ServerConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.testing;
 
-import java.nio.file.Path;
 import dev.nightjar.server.Nightjar;
 import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.Surroundings;
@@ -13,6 +12,7 @@ import dev.nightjar.server.node.MemberRemovedException;
 import dev.nightjar.server.observe.Metrics;
 import dev.nightjar.wire.EventLoops;
 import io.netty.channel.EventLoop;
+import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.Supplier;
@@ -31,7 +31,7 @@ public final class LocalMember {
     private static final Logger LOG = LoggerFactory.getLogger(LocalMember.class);
 
     private final int number;
-        private final Firewall firewall;
+    private final Firewall firewall;
     private final LocalDisk disk;
     private volatile ServerConfig config;
     private volatile @Nullable Running running;

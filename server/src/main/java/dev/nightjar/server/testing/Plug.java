@@ -59,7 +59,7 @@ final class Plug {
                     Math.min(timeout.toNanos(), SILENCE_NANOS),
                     () -> answer.completeExceptionally(
                             new PeerException(PeerException.Reason.LOST, "no answer of member " + target, null)));
-            if (lane != PeerLane.WRITES && firewall.doubles(number, to)) {
+            if (lane != PeerLane.WRITES && lane != PeerLane.URGENT && firewall.doubles(number, to)) {
                 travel(number, to, lane, () -> {
                     CompletableFuture<ByteBuffer> _ = real.send(target, lane, request.duplicate(), timeout);
                 });

@@ -31,6 +31,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -140,7 +141,14 @@ final class NodeStateMachineTest {
 
     /** Through a batcher of its own, as one batcher lets one entry go at a time. */
     private void submit(byte[] body) {
-        ProposalBatcher batcher = new ProposalBatcher(own, held::add, () -> 0, write -> false, Long.MAX_VALUE);
+        ProposalBatcher batcher = new ProposalBatcher(
+                own,
+                held::add,
+                () -> 0,
+                write -> false,
+                Long.MAX_VALUE,
+                new ProposalPipeline(
+                        Long.MAX_VALUE, () -> Long.MAX_VALUE, Duration.ofSeconds(1), new ManualSchedule()));
         batchers.add(batcher);
         batcher.submit(new PendingWrite(CommandType.PUT, body, loop) {
             @Override
@@ -186,7 +194,7 @@ final class NodeStateMachineTest {
 
     @Test
     void another_member_is_told_that_its_entry_is_committed() {
-        ForwardedEntry forwarded = new ForwardedEntry();
+        ForwardedEntry forwarded = new ForwardedEntry(false);
         machine.apply(new Committed(new LogEntry(5, replayed(5, put("a", 1)).command, forwarded)));
         assertThat(ForwardedEntry.failure(forwarded.answer().join())).isNull();
     }

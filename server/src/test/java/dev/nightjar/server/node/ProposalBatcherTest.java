@@ -12,12 +12,14 @@ import dev.nightjar.core.apply.AnswerBudget;
 import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
@@ -29,13 +31,16 @@ final class ProposalBatcherTest {
     private final ManualLoop loop = new ManualLoop();
     private final List<ProposalBatch> held = new ArrayList<>();
     private long nowNanos;
+    private long diskLimit = Long.MAX_VALUE;
     private int fullFromBytes = Integer.MAX_VALUE;
+    private final ManualSchedule timer = new ManualSchedule();
     private final ProposalBatcher batcher = new ProposalBatcher(
             new OwnEntries(new MemberId(1), 0),
             held::add,
             () -> nowNanos,
             write -> write.body().length >= fullFromBytes,
-            MOST_BYTES);
+            MOST_BYTES,
+            new ProposalPipeline(MOST_BYTES / 4, () -> diskLimit, Duration.ofSeconds(1), timer));
     private final List<Result> outcomes = new ArrayList<>();
 
     private void submit(int bodyBytes, Executor where) {
@@ -101,36 +106,89 @@ final class ProposalBatcherTest {
     }
 
     @Test
-    void more_entries_are_in_flight_when_more_than_a_full_one_waits_but_at_most_four() {
-        submit(ProposalBatcher.MAX_BATCH_WRITES * 10);
-        assertThat(held).hasSize(ProposalBatcher.MAX_DEPTH);
+    void a_write_lingers_a_few_milliseconds_but_does_not_wait_for_the_entry_in_flight() {
+        for (int entries = 1; entries <= 10; entries++) {
+            submit(1);
+            submit(1);
+            nowNanos += Duration.ofMillis(4).toNanos();
+            timer.advance(4);
+            assertThat(held.stream().mapToInt(batch -> batch.writes().size()).sum())
+                    .isEqualTo(2 * entries);
+        }
+        assertThat(held).hasSize(11);
     }
 
     @Test
-    void large_writes_are_in_flight_four_at_a_time() {
-        submit(ProposalBatcher.MAX_BATCH_BYTES, loop);
+    void full_entries_do_not_linger() {
+        submit(1);
+        submit(1);
+        submit(ProposalBatcher.MAX_BATCH_WRITES * 10 - 1);
+        assertThat(held).hasSize(11);
+    }
+
+    @Test
+    void the_bytes_in_flight_double_per_round_trip_up_to_the_limit() {
+        for (int i = 0; i < 31; i++) {
+            submit(1 << 20, loop);
+        }
         loop.run();
+        List<Integer> inFlight = new ArrayList<>();
+        for (int round = 0; round < 5; round++) {
+            List<ProposalBatch> sent = List.copyOf(held);
+            held.clear();
+            inFlight.add(sent.size());
+            sent.forEach(ProposalBatch::end);
+        }
+        assertThat(inFlight).containsExactly(1, 2, 4, 8, 8);
+    }
+
+    @Test
+    void less_is_in_flight_when_the_disk_is_nearly_full() {
+        diskLimit = 100_000;
         for (int i = 0; i < 10; i++) {
             submit(ProposalBatcher.MAX_BATCH_BYTES, loop);
         }
         loop.run();
-        assertThat(held).hasSize(ProposalBatcher.MAX_DEPTH);
+        assertThat(held).hasSize(2);
     }
 
     @Test
     void small_writes_do_not_wait_behind_all_large_ones_nor_these_behind_all_small_ones() {
         for (int i = 0; i < 10; i++) {
-            submit(ProposalBatcher.MAX_BATCH_BYTES, loop);
+            submit(1 << 20, loop);
         }
         loop.run();
         submit(ProposalBatcher.MAX_BATCH_WRITES * 2);
-        List<Integer> sizes = new ArrayList<>();
-        for (int i = 0; i < 8; i++) {
-            ProposalBatch batch = held.removeFirst();
-            sizes.add(batch.writes().size());
-            batch.end();
+        for (int i = 0; i < 3; i++) {
+            held.get(i).end();
         }
-        assertThat(sizes).containsExactly(1, 1, 1, 1, 200, 1, 200, 1);
+        assertThat(held).extracting(batch -> batch.writes().size()).startsWith(1, 200, 1, 200, 1);
+    }
+
+    @Test
+    void a_flood_of_one_class_neither_delays_nor_rejects_the_others() {
+        OwnEntries own = new OwnEntries(new MemberId(1), 0);
+        ProposalQueues queues = new ProposalQueues(kind -> new ProposalBatcher(
+                own,
+                held::add,
+                () -> nowNanos,
+                write -> false,
+                kind.maxPendingBytes(256 << 20),
+                new ProposalPipeline(MOST_BYTES, () -> diskLimit, Duration.ofSeconds(1), timer)));
+        byte[] body = new byte[40_000];
+        for (CommandType type :
+                List.of(CommandType.LEASE_GRANT, CommandType.PUT, CommandType.ALARM, CommandType.LEASE_RENEW)) {
+            outcomes.clear();
+            held.clear();
+            queues.submit(PendingWrite.of(type, body, loop, outcomes::add));
+            loop.run();
+            assertThat(held).as("%s is proposed at once", type).hasSize(1);
+            while (outcomes.isEmpty()) {
+                queues.submit(PendingWrite.of(type, body, loop, outcomes::add));
+                loop.run();
+            }
+            assertThat(outcomes).containsExactly(refused(ApiError.TOO_MANY_REQUESTS));
+        }
     }
 
     @Test
@@ -185,8 +243,8 @@ final class ProposalBatcherTest {
 
     @Test
     void less_may_wait_in_a_small_heap() {
-        assertThat(ProposalBatcher.bytesFor(256L << 20)).isEqualTo(32L << 20);
-        assertThat(ProposalBatcher.bytesFor(8L << 30)).isEqualTo(128L << 20);
+        assertThat(ProposalClass.DATA.maxPendingBytes(256L << 20)).isEqualTo(32L << 20);
+        assertThat(ProposalClass.DATA.maxPendingBytes(8L << 30)).isEqualTo(128L << 20);
     }
 
     @Test
@@ -304,7 +362,9 @@ final class ProposalBatcherTest {
                 batch -> log.execute(() -> carryOut(batch)),
                 System::nanoTime,
                 write -> false,
-                MOST_BYTES);
+                MOST_BYTES,
+                new ProposalPipeline(
+                        MOST_BYTES, () -> diskLimit, Duration.ofSeconds(1), new ScheduledThreadPoolExecutor(0)));
         int writers = 3;
         int writes = 3000;
         AtomicInteger answers = new AtomicInteger();

@@ -43,6 +43,8 @@ final class ProposalRouterTest {
     private int losses;
 
     private long nowNanos;
+    private final List<PeerLane> lanes = new ArrayList<>();
+    private boolean servesUrgentLane = true;
 
     /** One member, from its clients to what it has applied. */
     private final class Member implements PeerNetwork {
@@ -59,11 +61,21 @@ final class ProposalRouterTest {
             this.log = log;
             own = new OwnEntries(log.id(), 0);
             router = new ProposalRouter(own, log, this, () -> nowNanos, TIMEOUT);
-            batcher = new ProposalBatcher(own, router::propose, () -> nowNanos, write -> false, Long.MAX_VALUE);
+            batcher = new ProposalBatcher(
+                    own,
+                    router::propose,
+                    () -> nowNanos,
+                    write -> false,
+                    Long.MAX_VALUE,
+                    new ProposalPipeline(Long.MAX_VALUE, () -> Long.MAX_VALUE, TIMEOUT, new ManualSchedule()));
         }
 
         void write() {
-            batcher.submit(PendingWrite.of(CommandType.PUT, PUT, loop, outcomes::add));
+            write(CommandType.PUT);
+        }
+
+        void write(CommandType type) {
+            batcher.submit(PendingWrite.of(type, type == CommandType.PUT ? PUT : new byte[0], loop, outcomes::add));
             loop.run();
         }
 
@@ -86,6 +98,11 @@ final class ProposalRouterTest {
                 MemberId target, PeerLane lane, ByteBuffer request, Duration timeout) {
             CompletableFuture<ByteBuffer> answer = new CompletableFuture<>();
             later.add(() -> {
+                lanes.add(lane);
+                if (lane == PeerLane.URGENT && !servesUrgentLane) {
+                    fail(answer, PeerException.Reason.UNREACHABLE);
+                    return;
+                }
                 if (isLost()) {
                     fail(answer, random.nextBoolean() ? PeerException.Reason.UNREACHABLE : PeerException.Reason.LOST);
                     return;
@@ -148,7 +165,10 @@ final class ProposalRouterTest {
     private void step() {
         switch (random.nextInt(40)) {
             case 0 -> any().log.stand(any().log);
-            case 1, 2, 3, 4, 5 -> any().write();
+            case 1, 2, 3, 4, 5 -> {
+                nowNanos += Duration.ofMillis(random.nextInt(5)).toNanos(); // so that entries are pipelined
+                any().write(random.nextBoolean() ? CommandType.PUT : CommandType.ALARM);
+            }
             case 6, 7, 8, 9 -> any().router.tick();
             case 10, 11, 12, 13, 14, 15, 16, 17, 18, 19 -> hear();
             case 20, 21, 22, 23, 24, 25, 26, 27, 28, 29 -> any().log.replicate(any().log, random.nextInt(4));
@@ -262,6 +282,23 @@ final class ProposalRouterTest {
         expire(member);
         assertThat(member.outcomes).containsExactly(DONE, refused(ApiError.TIMEOUT_CONNECTION_LOST));
         assertThat(member.batcher.pending()).isZero();
+    }
+
+    @Test
+    void an_urgent_entry_uses_its_own_lane_unless_the_leader_is_of_an_earlier_version() {
+        begin(1);
+        Member leader = elect();
+        settle(leader);
+        Member member = members.get(leader == members.getFirst() ? 1 : 0);
+        member.write(CommandType.ALARM);
+        settle(leader);
+        assertThat(lanes).containsExactly(PeerLane.URGENT);
+
+        servesUrgentLane = false;
+        member.write(CommandType.ALARM);
+        settle(leader);
+        assertThat(lanes).containsExactly(PeerLane.URGENT, PeerLane.URGENT, PeerLane.WRITES);
+        assertThat(member.outcomes).containsExactly(DONE, DONE);
     }
 
     @Test
