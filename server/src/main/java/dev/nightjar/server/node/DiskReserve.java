@@ -61,6 +61,7 @@ final class DiskReserve implements AutoCloseable {
     private final CountDownLatch closing = new CountDownLatch(1);
     private volatile long held;
     private volatile boolean touched;
+    private volatile long sampledUsableBytes;
     private volatile long touchedNanos;
     private volatile Disk logDisk = () -> Long.MAX_VALUE;
     private volatile boolean exhausted;
@@ -111,9 +112,18 @@ final class DiskReserve implements AutoCloseable {
         return touched || exhausted;
     }
 
-    /** Measures the free space for {@link #isFull}; on the maintenance thread, periodically. */
+    /** Measures the free space for {@link #isFull} and {@link #maxBytesInFlight}; on the maintenance thread, periodically. */
     void measure() {
-        exhausted = Math.min(disk.usableBytes(), logDisk.usableBytes()) < (exhausted ? LOW_BYTES : STEP_BYTES);
+        sampledUsableBytes = Math.min(disk.usableBytes(), logDisk.usableBytes());
+        exhausted = sampledUsableBytes < (exhausted ? LOW_BYTES : STEP_BYTES);
+    }
+
+    /**
+     * The bytes of entries that may be in flight. They have to be written even if the disk fills meanwhile, so unless it
+     * is far from full they must fit into the reserve.
+     */
+    long maxBytesInFlight() {
+        return Math.max(BYTES / 4, sampledUsableBytes / 256);
     }
 
     /** Whether a write that waits is to be refused although it was taken: it would use up what is left. */

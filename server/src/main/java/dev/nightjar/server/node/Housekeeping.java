@@ -142,7 +142,7 @@ final class Housekeeping {
     /** A member that cannot go on takes no more writes, also while nobody has closed it yet. */
     @SuppressWarnings("FutureReturnValueIgnored") // the callback is the whole reaction
     private static void closeWhen(
-            CompletableFuture<Throwable> stopped, ProposalBatcher proposals, ProposalRouter entries) {
+            CompletableFuture<Throwable> stopped, ProposalQueues proposals, ProposalRouter entries) {
         stopped.thenRun(() -> {
             proposals.close();
             entries.close();

@@ -28,6 +28,11 @@ final class LeaderProposals {
     /** The writes of one entry, which the log hands back when it applies that entry on this member. */
     record Entry(List<PendingWrite> writes) implements Proposal {
         @Override
+        public boolean isUrgent() {
+            return true;
+        }
+
+        @Override
         public void failed(ProposalFailure failure) {
             fail(
                     switch (failure) {

@@ -39,7 +39,7 @@ final class NodeParts {
     final PeerNetwork network;
     final IdentityCheck identityCheck;
     final ProposalRouter router;
-    final ProposalBatcher batcher;
+    final ProposalQueues batcher;
     final ReadBarrier readBarrier;
     final PeerQueries queries;
     final MembershipRequests membership;
@@ -91,8 +91,8 @@ final class NodeParts {
         Consensus timestamping = new TimestampingConsensus(consensus, registries.lessor());
         this.router = new ProposalRouter(own, timestamping, network, System::nanoTime, settings.requestTimeout());
         network.serve(PeerLane.WRITES, router::forwarded);
-        this.batcher = new ProposalBatcher(
-                own, router::propose, System::nanoTime, this::rejectsQueued, ProposalBatcher.bytesFor(heapBytes));
+        network.serve(PeerLane.URGENT, router::forwardedUrgent);
+        this.batcher = new ProposalQueues(kind -> newBatcher(own, kind.maxPendingBytes(heapBytes)));
         this.leaderProposals = new LeaderProposals(timestamping, this::rejectsQueued);
         this.leaseKeeper =
                 new LeaseKeeper(registries.lessor(), System::nanoTime, leaderProposals::propose, threads.ticker());
@@ -132,6 +132,17 @@ final class NodeParts {
 
     private boolean rejectsQueued(PendingWrite write) {
         return quota.rejectsQueued(write);
+    }
+
+    private ProposalBatcher newBatcher(OwnEntries own, long maxPendingBytes) {
+        // A quarter may be in flight, where each entry is copied several times.
+        var pipeline = new ProposalPipeline(
+                maxPendingBytes / 4,
+                files.reserve()::maxBytesInFlight,
+                settings.timing().election(),
+                threads.ticker());
+        return new ProposalBatcher(
+                own, router::propose, System::nanoTime, this::rejectsQueued, maxPendingBytes, pipeline);
     }
 
     FreshSnapshot freshSnapshot() {
