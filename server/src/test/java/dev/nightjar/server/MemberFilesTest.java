@@ -169,7 +169,8 @@ final class MemberFilesTest {
     @Test
     void a_link_of_the_previous_version_is_followed_by_the_original_only() throws Exception {
         createLinkedDirectory();
-        assertThat(put(data, null)).isEqualTo(2);
+        assertRefused(data, null, "whose owner is not recorded", "--wal-dir="); // it could be a copy
+        assertThat(put(data, wal)).isEqualTo(2);
         copy(data, copy);
 
         assertRefused(copy, null, "is a link to the log of", data.toString());

@@ -71,15 +71,20 @@ final class Ownership implements Closeable {
                         + ". Put this member's own files back if they still exist");
             }
         }
-        if (logDirectory == null && logOwner != null && Files.isSymbolicLink(wal)) {
+        if (logDirectory == null && Files.isSymbolicLink(wal) && hasLog(wal)) {
             refuseCopiedLink(root, wal, logOwner);
         }
         return new Ownership(root, wal, owner, lock(wal));
     }
 
     /** Earlier versions linked {@code wal} to {@code --wal-dir}, and a copy of the data directory includes the link. */
-    private static void refuseCopiedLink(Path root, Path link, OwnerFile logOwner)
+    private static void refuseCopiedLink(Path root, Path link, @Nullable OwnerFile logOwner)
             throws IOException, UnusableFilesException {
+        if (logOwner == null) {
+            throw new UnusableFilesException(link + " is a link to a log whose owner is not recorded. If this is the"
+                    + " original data directory, start it with --wal-dir=" + link.toRealPath()
+                    + ". If it is a copy, copy that log too and name the copy with --wal-dir");
+        }
         Path original = Path.of(logOwner.location());
         OwnerFile originalOwner = OwnerFile.read(original);
         if (originalOwner != null && originalOwner.isSameOwner(logOwner) && !Files.isSameFile(original, root)) {
