@@ -195,11 +195,16 @@ public final class Nightjar implements AutoCloseable {
             undo.clear();
             return new Nightjar(config, loops, node, new Ports(clients, metricsPort, calls, traces, peers));
         } finally {
-            boolean interrupted = Thread.interrupted(); // which would keep what is undone from waiting for its threads
-            undo.forEach(Runnable::run);
-            if (interrupted) {
-                Thread.currentThread().interrupt();
-            }
+            runUninterrupted(undo);
+        }
+    }
+
+    /** A pending interrupt would keep the steps from waiting for their threads, so it is restored afterwards. */
+    private static void runUninterrupted(Deque<Runnable> steps) {
+        boolean interrupted = Thread.interrupted();
+        steps.forEach(Runnable::run);
+        if (interrupted) {
+            Thread.currentThread().interrupt();
         }
     }
 

@@ -222,8 +222,8 @@ public final class JraftConsensus implements Consensus {
                 });
         MemberOptions options = EngineSettings.of(config, transport, commitNews, executor);
         long minLastIndex = applied.index() > snapshotIndex ? applied.index() : 0;
-        LogStorageAdapter storage =
-                new LogStorageAdapter(opened, found.configurations(), driver::failing, members, ownLog::grown, minLastIndex);
+        LogStorageAdapter storage = new LogStorageAdapter(
+                opened, found.configurations(), driver::failing, members, ownLog::grown, minLastIndex);
         options.setServiceFactory(new StorageFactory(storage, vote, stateMachine));
         activities = List.of(storage.activity(), vote.activity(), driver.activity());
         options.setSendFilter(eligibility::maySend);

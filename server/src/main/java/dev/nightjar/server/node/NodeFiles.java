@@ -101,7 +101,8 @@ final class NodeFiles implements AutoCloseable {
                     openStore(directory, disk.store(reserve::makeRoom), leases, background));
             return files;
         } catch (IOException | RuntimeException e) {
-            throw new UnusableFilesException("cannot open the store: " + Corruption.describe(MemberLostException.explain(e)), e);
+            throw new UnusableFilesException(
+                    "cannot open the store: " + Corruption.describe(MemberLostException.explain(e)), e);
         } finally {
             if (files == null) {
                 if (log != null) {
@@ -183,7 +184,8 @@ final class NodeFiles implements AutoCloseable {
                 }
             }
         } catch (IOException e) {
-            throw new UnusableFilesException("cannot open the log: " + Corruption.describe(MemberLostException.explain(e)), e);
+            throw new UnusableFilesException(
+                    "cannot open the log: " + Corruption.describe(MemberLostException.explain(e)), e);
         }
     }
 

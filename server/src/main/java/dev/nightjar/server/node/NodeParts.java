@@ -16,6 +16,7 @@ import dev.nightjar.server.peer.EngineTransport;
 import dev.nightjar.server.peer.PeerLane;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.peer.PeerQueries;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 
@@ -57,6 +58,8 @@ final class NodeParts {
         this.network = network;
         this.threads = threads;
         this.observer = observers.maintenance();
+        MemberId self = files.identity().memberId();
+        Duration election = settings.timing().election();
         MvccStore store = files.store();
         this.watches = new WatchableStore(store.changes(), settings.watchLimits(), observers.watch());
         this.registries = new Registries(store, files.leases(), observers.logins());
@@ -69,21 +72,20 @@ final class NodeParts {
                 files.reserve()::lend,
                 System::nanoTime,
                 observer);
-        this.events = new NodeEvents(files.identity().memberId(), store, registries.lessor(), maintenance, stopped);
+        this.events = new NodeEvents(self, store, registries.lessor(), maintenance, stopped);
         this.watchLoops = new WatchLoops(watches, threads.history(), events::failed);
         long heapBytes = Runtime.getRuntime().maxMemory();
         this.answers = AnswerBudget.ofHeap(heapBytes);
         Applier applier = new Applier(store, watches, registries, answers, observers.apply());
         this.counts = applier.counts();
-        OwnEntries own = new OwnEntries(
-                files.identity().memberId(), ThreadLocalRandom.current().nextLong());
+        OwnEntries own = new OwnEntries(self, ThreadLocalRandom.current().nextLong());
         events.onTermStarted(start -> files.ledger().termStarted(start));
         this.consensus = files.startLog(
                 registries.members(),
                 new NodeStateMachine(store, applier, own, events, threads.maintenance(), observer),
                 new EngineTransport(network));
         this.identityCheck = new IdentityCheck(
-                files.identity().memberId(),
+                self,
                 files.ledger(),
                 registries.members(),
                 () -> events.leadership().leader() != null,
@@ -99,33 +101,16 @@ final class NodeParts {
         this.readBarrier = new ReadBarrier(consensus, stopped::isDone, settings.requestTimeout());
         this.queries = new PeerQueries(network);
         this.renewals = new RenewalRouter(
-                registries.lessor(),
-                consensus::status,
-                leaderProposals,
-                queries,
-                batcher::submit,
-                settings.timing().election());
+                registries.lessor(), consensus::status, leaderProposals, queries, batcher::submit, election);
         queries.serve(PeerQueries.Topic.RENEWALS, renewals::handle);
-        MemberId self = files.identity().memberId();
-        this.watchdog = new Watchdog(
-                self,
-                consensus,
-                queries,
-                files.reserve()::isFull,
-                settings.timing().election());
+        this.watchdog = new Watchdog(self, consensus, queries, files.reserve()::isFull, election);
         queries.serve(
                 PeerQueries.Topic.HEALTH,
                 (_, _) -> CompletableFuture.completedFuture(watchdog.state().encode()));
         this.spaceAlarm = new SpaceAlarm(
                 self, registries.alarms(), readBarrier, batcher::submit, store::sizeBytes, settings.quotaBytes());
         this.membership = new MembershipRequests(
-                self,
-                consensus,
-                registries.members(),
-                network,
-                queries,
-                batcher::submit,
-                settings);
+                self, consensus, registries.members(), network, queries, batcher::submit, settings);
         this.quota = new StoreQuota(
                 settings.quotaBytes(), store::sizeBytes, files.reserve(), watchdog::isClusterOutOfSpace, spaceAlarm);
     }

@@ -5,7 +5,6 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.consensus.Activity;
-import java.util.List;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
@@ -16,6 +15,7 @@ import dev.nightjar.core.apply.LeaseTimestamps;
 import dev.nightjar.core.lease.Lessor;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;

@@ -226,7 +226,8 @@ public final class LocalCluster implements AutoCloseable {
 
     private String initialCluster(int joining, ClusterSettings.Place place, List<Integer> others) {
         return Stream.concat(
-                        others.stream().map(other -> name(other) + "=" + member(other).peerUrl()),
+                        others.stream()
+                                .map(other -> name(other) + "=" + member(other).peerUrl()),
                         Stream.of(name(joining) + "=" + place.peerUrl()))
                 .collect(Collectors.joining(","));
     }

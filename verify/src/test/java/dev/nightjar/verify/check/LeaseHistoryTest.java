@@ -4,9 +4,10 @@
  */
 package dev.nightjar.verify.check;
 
-import org.junit.jupiter.api.Test;
-import java.util.concurrent.TimeUnit;
 import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
 
 class LeaseHistoryTest {
     /** The clock wraps around during each test. */

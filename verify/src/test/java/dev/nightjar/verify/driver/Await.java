@@ -4,12 +4,11 @@
  */
 package dev.nightjar.verify.driver;
 
-import java.util.concurrent.locks.LockSupport;
-
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
 /**

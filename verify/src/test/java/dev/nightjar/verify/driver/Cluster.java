@@ -4,8 +4,6 @@
  */
 package dev.nightjar.verify.driver;
 
-import java.util.stream.Stream;
-
 import dev.nightjar.api.etcdserverpb.HashKVRequest;
 import dev.nightjar.api.etcdserverpb.HashKVResponse;
 import dev.nightjar.api.etcdserverpb.Member;
@@ -22,6 +20,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Several members as processes of their own, with a client for each. Owned by the test's thread. */

@@ -4,26 +4,25 @@
  */
 package dev.nightjar.verify.driver;
 
-import java.util.Arrays;
-import java.time.Duration;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.io.InputStream;
-import java.util.concurrent.locks.LockSupport;
-import java.util.Map;
-import java.util.concurrent.Semaphore;
-
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.locks.LockSupport;
 
 /**
  * The lines between the members of a cluster, for tests that cut them, each way on its own. What is said on a line that is
@@ -194,7 +193,8 @@ public final class PeerLines implements AutoCloseable {
 
     /** A task that runs a write once the delay has passed, counted from now, and the line is whole. */
     private Runnable delivery(Way way, Socket to, Write write) {
-        long dueNanos = System.nanoTime() + delays.getOrDefault(way, Duration.ZERO).toNanos();
+        long dueNanos =
+                System.nanoTime() + delays.getOrDefault(way, Duration.ZERO).toNanos();
         return () -> {
             while (dueNanos - System.nanoTime() > 0) {
                 LockSupport.parkNanos(dueNanos - System.nanoTime());

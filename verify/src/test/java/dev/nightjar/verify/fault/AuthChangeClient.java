@@ -4,7 +4,9 @@
  */
 package dev.nightjar.verify.fault;
 
-import dev.nightjar.verify.driver.ApiClient;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.api.authpb.UserAddOptions;
 import dev.nightjar.api.etcdserverpb.AuthGrpc;
 import dev.nightjar.api.etcdserverpb.AuthRoleAddRequest;
 import dev.nightjar.api.etcdserverpb.AuthRoleDeleteRequest;
@@ -14,12 +16,11 @@ import dev.nightjar.api.etcdserverpb.AuthUserDeleteRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserGetRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserListRequest;
-import java.util.List;
-import java.util.random.RandomGenerator;
+import dev.nightjar.verify.driver.ApiClient;
 import io.grpc.StatusRuntimeException;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
-import dev.nightjar.api.authpb.UserAddOptions;
-import static org.assertj.core.api.Assertions.assertThat;
+import java.util.random.RandomGenerator;
 
 /**
  * Changes users and roles through random members, and checks that each acknowledged change is visible at once through

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.verify.fault;
 
-import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.verify.driver.ApiClient;
 import io.grpc.StatusRuntimeException;
 import java.util.concurrent.TimeUnit;
 

@@ -4,15 +4,6 @@
  */
 package dev.nightjar.verify.fault;
 
-import java.util.EnumSet;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import java.nio.file.Path;
-import java.util.Set;
-
 import com.google.protobuf.ByteString;
 import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.testing.ClusterSettings.Place;
@@ -22,10 +13,18 @@ import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.OptionalInt;
+import java.util.Set;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Members in the process of the test. Used by one thread, but for {@link #endpoint}. */
 final class ClusterInProcess implements TestedCluster, AutoCloseable {

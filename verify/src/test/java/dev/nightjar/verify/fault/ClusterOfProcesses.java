@@ -4,32 +4,31 @@
  */
 package dev.nightjar.verify.fault;
 
-import java.util.concurrent.CompletableFuture;
-import java.time.Duration;
-import java.util.EnumSet;
-import java.nio.file.Files;
-import dev.nightjar.verify.driver.FreshServer;
-import java.util.concurrent.Future;
-import java.io.IOException;
-import java.nio.file.Path;
-import dev.nightjar.verify.driver.ProcessOutput;
-import dev.nightjar.verify.driver.ServerUnderTest;
-import java.util.stream.Stream;
-import java.io.UncheckedIOException;
-
 import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.PeerLines;
+import dev.nightjar.verify.driver.ProcessOutput;
 import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ServerUnderTest;
 import dev.nightjar.verify.driver.SmallDisk;
 import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** Members as processes of their own, and which of them are halted. Used by one thread. */
 final class ClusterOfProcesses implements TestedCluster {

@@ -4,15 +4,9 @@
  */
 package dev.nightjar.verify.fault;
 
-import java.util.HashSet;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import java.util.Set;
-
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.verify.check.History;
@@ -27,11 +21,12 @@ import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Seeds;
 import dev.nightjar.verify.driver.WatchCall;
-import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
@@ -41,8 +36,9 @@ import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.IntConsumer;
 import java.util.random.RandomGenerator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * One round of fault injection. Clients on all members write, read, watch, renew leases, take a lock and change users
@@ -188,7 +184,8 @@ final class ClusterRound {
         }
         // The other rounds end their faults at a random stage of the failover.
         if (unhealthy.size() == 1 && random.nextInt(3) > 0) {
-            new Recovery(cluster).awaitWritesOfMajority(cluster.others(unhealthy.iterator().next()));
+            new Recovery(cluster)
+                    .awaitWritesOfMajority(cluster.others(unhealthy.iterator().next()));
             goOnFor(random.nextInt(MOST_ANSWERS));
         }
         cluster.recover();

@@ -8,16 +8,9 @@ import dev.nightjar.server.testing.ClusterSettings;
 import dev.nightjar.server.testing.LocalCluster;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.driver.Seeds;
-import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.function.IntConsumer;
-import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * {@link ClusterRound}s on three members in this JVM. {@code -Dnightjar.rounds=200} runs more of them. A failed round

@@ -4,15 +4,14 @@
  */
 package dev.nightjar.verify.fault;
 
+import com.google.errorprone.annotations.Immutable;
+import dev.nightjar.verify.driver.Seeds;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.time.Duration;
 import java.util.List;
-import java.util.random.RandomGenerator;
-import dev.nightjar.verify.driver.Seeds;
 import java.util.Set;
-
-import com.google.errorprone.annotations.Immutable;
+import java.util.random.RandomGenerator;
 
 /**
  * What a round does to a member, which is usually the leader. A round injects its faults in the order of declaration:

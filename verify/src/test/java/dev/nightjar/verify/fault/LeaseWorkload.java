@@ -4,41 +4,42 @@
  */
 package dev.nightjar.verify.fault;
 
-import dev.nightjar.verify.driver.ApiClient;
-import java.util.ArrayList;
-import dev.nightjar.verify.driver.Await;
-import java.util.function.BooleanSupplier;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
+import dev.nightjar.api.etcdserverpb.LeaseGrantResponse;
+import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
+import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.api.etcdserverpb.WatchResponse;
+import dev.nightjar.api.mvccpb.Event;
+import dev.nightjar.api.v3lockpb.LockRequest;
+import dev.nightjar.verify.check.LeaseHistory;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.RenewalCall;
+import dev.nightjar.verify.driver.Seeds;
+import dev.nightjar.verify.driver.WatchCall;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.DelayQueue;
 import java.util.concurrent.Delayed;
-import java.time.Duration;
-import dev.nightjar.api.mvccpb.Event;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
-import dev.nightjar.api.etcdserverpb.LeaseGrantResponse;
-import dev.nightjar.verify.check.LeaseHistory;
-import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
-import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
-import java.util.List;
-import dev.nightjar.api.v3lockpb.LockRequest;
-import dev.nightjar.api.etcdserverpb.PutRequest;
-import java.util.random.RandomGenerator;
-import dev.nightjar.verify.driver.RenewalCall;
-import dev.nightjar.verify.driver.Seeds;
-import java.util.Set;
-import io.grpc.Status;
-import io.grpc.StatusRuntimeException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import dev.nightjar.verify.driver.WatchCall;
-import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
-import dev.nightjar.api.etcdserverpb.WatchResponse;
-import static org.assertj.core.api.Assertions.assertThat;
+import java.util.function.BooleanSupplier;
+import java.util.random.RandomGenerator;
 
 /**
  * Clients on every member that renew short leases and compete for one lock, recorded in a {@link LeaseHistory}.

@@ -4,44 +4,44 @@
  */
 package dev.nightjar.verify.fault;
 
-import java.util.function.IntPredicate;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
-import dev.nightjar.api.etcdserverpb.AlarmType;
-import dev.nightjar.verify.driver.ApiClient;
-import java.util.ArrayList;
-import dev.nightjar.verify.driver.Await;
+
 import com.google.protobuf.ByteString;
-import java.util.Collections;
+import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.etcdserverpb.Compare;
-import java.util.function.Consumer;
-import java.time.Duration;
-import java.util.concurrent.ExecutionException;
-import java.util.function.Function;
-import java.util.concurrent.Future;
-import java.util.function.IntSupplier;
-import java.util.List;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.etcdserverpb.MemberAddRequest;
 import dev.nightjar.api.etcdserverpb.MemberAddResponse;
 import dev.nightjar.api.etcdserverpb.MemberListRequest;
 import dev.nightjar.api.etcdserverpb.MemberPromoteRequest;
 import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
-import java.util.Optional;
 import dev.nightjar.api.etcdserverpb.PutRequest;
-import java.util.random.RandomGenerator;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
+import dev.nightjar.api.etcdserverpb.StatusRequest;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerUnderTest;
-import dev.nightjar.api.etcdserverpb.StatusRequest;
 import io.grpc.StatusRuntimeException;
+import java.io.UncheckedIOException;
+import java.net.URI;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import dev.nightjar.api.etcdserverpb.TxnRequest;
-import java.io.UncheckedIOException;
-import static org.assertj.core.api.Assertions.assertThat;
-
-import java.net.URI;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.IntPredicate;
+import java.util.function.IntSupplier;
+import java.util.random.RandomGenerator;
 
 /**
  * Runs operators' procedures on a healthy cluster of three while clients go on, and leaves it healthy. Each step follows
@@ -105,7 +105,8 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
         Await.polling("the peer port of member " + stale, LIMIT, () -> servesPeers(stale));
         Future<Boolean> wipedServes = cluster.rejoin(victim, others);
         // Long enough for the two to elect a leader.
-        boolean servesEarly = within(wipedServes, Duration.ofMillis(Calls.DEADLINE_MILLIS)).orElse(false);
+        boolean servesEarly =
+                within(wipedServes, Duration.ofMillis(Calls.DEADLINE_MILLIS)).orElse(false);
         Future<Boolean> completeServes = cluster.start(complete);
         assertThat(servesEarly || get(wipedServes))
                 .as("wiped member %d serves under its old identity", victim)
@@ -182,8 +183,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
         assertEveryMember(cluster.members(), "is healthy during an alarm", this::isHealthy, false);
         assertEveryMember(cluster.members(), "lists the alarm", this::listsAlarm, true);
         untilTaken(any(cluster.members()), "disarming", api -> Recovery.disarm(api, AlarmType.NOSPACE));
-        assertEveryMember(
-                cluster.members(), "lists the disarmed alarm", this::listsAlarm, false);
+        assertEveryMember(cluster.members(), "lists the disarmed alarm", this::listsAlarm, false);
     }
 
     private boolean isHealthy(int member) {

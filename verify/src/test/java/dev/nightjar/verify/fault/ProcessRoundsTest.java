@@ -14,16 +14,9 @@ import dev.nightjar.verify.driver.Seeds;
 import dev.nightjar.verify.driver.ServerKind;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.function.IntConsumer;
-import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * {@link ClusterRound}s on three processes. {@code -Dnightjar.rounds=50} runs more of them. A failed round prints the seed

@@ -4,13 +4,12 @@
  */
 package dev.nightjar.verify.fault;
 
-import dev.nightjar.api.etcdserverpb.AlarmType;
-import java.util.concurrent.TimeUnit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.etcdserverpb.HashKVRequest;
 import dev.nightjar.api.etcdserverpb.HashKVResponse;
 import dev.nightjar.verify.driver.ApiClient;
@@ -19,6 +18,7 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 
 /** Waits until the members of a cluster have got over what has happened to them. Used by one thread. */
 record Recovery(TestedCluster cluster) {

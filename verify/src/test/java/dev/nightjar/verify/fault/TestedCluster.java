@@ -4,12 +4,12 @@
  */
 package dev.nightjar.verify.fault;
 
+import java.nio.file.Path;
 import java.time.Duration;
-import java.util.concurrent.Future;
 import java.util.List;
 import java.util.OptionalInt;
-import java.nio.file.Path;
 import java.util.Set;
+import java.util.concurrent.Future;
 
 /**
  * A cluster under fault injection, in this JVM or as processes. Members are numbered from 0 in the order in which they
