@@ -42,7 +42,8 @@ import org.slf4j.LoggerFactory;
  * Reports latency and throughput of three members that are some distance apart.
  *
  * <p>System properties: {@code nightjar.rtt.millis} (50; 0 for plain loopback), {@code nightjar.link.megabytes} per
- * second (unlimited), {@code nightjar.seconds} per load (3), {@code nightjar.warmup.seconds} (10), and
+ * second (unlimited), {@code nightjar.seconds} per load (3), {@code nightjar.warmup.seconds} (10),
+ * {@code nightjar.loads} to run only the loads whose name contains this text, and
  * {@code nightjar.verify.peer} to include etcd.
  */
 @Tag("figures")
@@ -53,6 +54,7 @@ class DistanceFiguresTest {
     private static final long LINK_BYTES = Long.getLong("nightjar.link.megabytes", 1_000_000) * 1_000_000;
     private static final int SECONDS = Integer.getInteger("nightjar.seconds", 3);
     private static final int WARMUP_SECONDS = Integer.getInteger("nightjar.warmup.seconds", 10);
+    private static final String LOADS = System.getProperty("nightjar.loads", "");
 
     private final List<ServerUnderTest> servers = new ArrayList<>();
     private final List<DelayingRelay> relays = new ArrayList<>();
@@ -147,6 +149,9 @@ class DistanceFiguresTest {
 
     /** Runs closed-loop callers; the operation gets the caller's number. */
     private static void measure(String name, int seconds, int callers, IntConsumer operation) {
+        if (!name.equals("warm-up") && !name.contains(LOADS)) {
+            return;
+        }
         List<Long> nanos = Collections.synchronizedList(new ArrayList<>());
         AtomicInteger errors = new AtomicInteger();
         long start = System.nanoTime();
