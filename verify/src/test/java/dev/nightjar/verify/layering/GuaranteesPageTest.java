@@ -1,0 +1,42 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.layering;
+
+import java.util.ArrayList;
+import java.nio.file.Files;
+import java.io.IOException;
+import java.util.List;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.regex.MatchResult;
+
+/** The page of guarantees cites only tests that exist. */
+class GuaranteesPageTest {
+    private static final Path ROOT = Path.of("..");
+    private static final Pattern CITATION = Pattern.compile("`(\\w+Test)#(\\w+)`");
+
+    @Test
+    void every_cited_test_exists() throws IOException {
+        List<Path> sources = new ArrayList<>();
+        for (String module : List.of("consensus", "core", "server", "verify")) {
+            try (Stream<Path> files = Files.walk(ROOT.resolve(module).resolve("src/test/java"))) {
+                files.forEach(sources::add);
+            }
+        }
+        String page = Files.readString(ROOT.resolve("docs/operating/guarantees.md"));
+        List<MatchResult> citations = CITATION.matcher(page).results().toList();
+
+        assertThat(citations).isNotEmpty();
+        for (MatchResult citation : citations) {
+            assertThat(sources.stream().filter(file -> file.endsWith(citation.group(1) + ".java")))
+                    .as(citation.group())
+                    .anySatisfy(file -> assertThat(file).content().contains("void " + citation.group(2) + "("));
+        }
+    }
+}
