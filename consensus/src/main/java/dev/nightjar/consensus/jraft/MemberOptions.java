@@ -4,6 +4,7 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import java.util.function.LongSupplier;
 import com.alipay.sofa.jraft.option.NodeOptions;
 import com.google.protobuf.Message;
 import dev.nightjar.consensus.ConsensusConfig;
@@ -20,13 +21,14 @@ final class MemberOptions extends NodeOptions {
     private final CommitNews commitNews;
     private final Heartbeats heartbeats;
     private final LogObserver observer;
+    private final LongSupplier nanoClock;
     private Predicate<Message> sendFilter = _ -> true;
     private final SendWindow sendWindow;
 
     MemberOptions(ConsensusConfig config, Transport transport, CommitNews commitNews) {
         observer = config.instruments().logObserver();
-        heartbeats = new Heartbeats(
-                config.timing().heartbeat().toNanos(), config.instruments().ticker(), observer);
+        nanoClock = config.instruments().ticker();
+        heartbeats = new Heartbeats(config.timing().heartbeat().toNanos(), nanoClock, observer);
         sendWindow =
                 new SendWindow(config.limits().backlogBytes(), config.timing().election());
         setRaftOptions(sendWindow);
@@ -41,6 +43,10 @@ final class MemberOptions extends NodeOptions {
 
     Predicate<Message> sendFilter() {
         return sendFilter;
+    }
+
+    LongSupplier nanoClock() {
+        return nanoClock;
     }
 
     LogObserver observer() {

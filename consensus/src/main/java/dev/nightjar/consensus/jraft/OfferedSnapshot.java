@@ -6,6 +6,7 @@ package dev.nightjar.consensus.jraft;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.function.LongSupplier;
 import com.alipay.sofa.jraft.entity.LocalFileMetaOutter.LocalFileMeta;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.option.RaftOptions;
@@ -55,6 +56,7 @@ final class OfferedSnapshot implements IncomingFiles.Source {
 
     private final Transport transport;
     private final String address;
+    private final LongSupplier nanoClock;
     private final MemberId leader;
     private final long readerId;
     private final Map<String, Long> fileSizes = new HashMap<>();
@@ -76,7 +78,8 @@ final class OfferedSnapshot implements IncomingFiles.Source {
     }
 
     /** @throws IllegalArgumentException if that is not how the engine says where a snapshot is */
-    OfferedSnapshot(Transport transport, String address) {
+    OfferedSnapshot(Transport transport, String address, LongSupplier nanoClock) {
+        this.nanoClock = nanoClock;
         Matcher parts = ADDRESS.matcher(address);
         if (!parts.matches()) {
             throw new IllegalArgumentException("not the address of a snapshot");
@@ -127,7 +130,7 @@ final class OfferedSnapshot implements IncomingFiles.Source {
         if (next != null && (next.offset != offset || !next.name.equals(name))) {
             requested.clear();
         }
-        long startNanos = System.nanoTime();
+        long startNanos = nanoClock.getAsLong();
         boolean isRoundTrip = requested.isEmpty();
         if (isRoundTrip) {
             request(name, offset);
@@ -140,7 +143,7 @@ final class OfferedSnapshot implements IncomingFiles.Source {
         try {
             ByteBuffer response = underWay.join();
             if (isRoundTrip) {
-                minLatencyNanos = Math.min(minLatencyNanos, System.nanoTime() - startNanos);
+                minLatencyNanos = Math.min(minLatencyNanos, nanoClock.getAsLong() - startNanos);
             }
             return switch (PeerMessages.decode(response)) {
                 case GetFileResponse piece

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import java.util.function.LongSupplier;
 import com.alipay.sofa.jraft.ReplicatorGroup;
 import com.alipay.sofa.jraft.error.RemotingException;
 import com.alipay.sofa.jraft.option.RpcOptions;
@@ -46,6 +47,7 @@ final class PeerRpcClient implements RpcClient {
     private volatile CommitNews commitNews = new CommitNews((_, _) -> {}, () -> {});
     private volatile Heartbeats heartbeats = new Heartbeats(0, () -> 0, LogObserver.NONE);
     private volatile LogObserver observer = LogObserver.NONE;
+    private volatile LongSupplier nanoClock = () -> 0;
     private volatile SendWindow sendWindow = new SendWindow(0, Duration.ZERO);
 
     /** Snapshots that members are loading from this one. */
@@ -60,6 +62,7 @@ final class PeerRpcClient implements RpcClient {
         commitNews = own.commitNews();
         heartbeats = own.heartbeats();
         observer = own.observer();
+        nanoClock = own.nanoClock();
         sendWindow = own.sendWindow();
         return true;
     }
@@ -137,7 +140,7 @@ final class PeerRpcClient implements RpcClient {
         private final MemberId target;
         private final Message request;
         private final InvokeCallback callback;
-        private final long sentNanos = System.nanoTime();
+        private final long sentNanos = nanoClock.getAsLong();
 
         /** Who sends it, and until that is done holds locks that the answer needs. */
         private volatile @Nullable Thread sender = Thread.currentThread();
@@ -199,7 +202,7 @@ final class PeerRpcClient implements RpcClient {
         private void finish(@Nullable Message answer, @Nullable Throwable failure) {
             if (request instanceof AppendEntriesRequest append && append.getEntriesCount() > 0) {
                 boolean accepted = isSuccess(answer);
-                long latencyNanos = System.nanoTime() - sentNanos;
+                long latencyNanos = nanoClock.getAsLong() - sentNanos;
                 sendWindow.completed(
                         target, append.getData().size(), accepted, latencyNanos, () -> deliver(answer, failure));
                 commitNews.answered(target, append, accepted);

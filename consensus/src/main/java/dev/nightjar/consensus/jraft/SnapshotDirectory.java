@@ -4,6 +4,7 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import java.util.function.LongSupplier;
 import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.option.RaftOptions;
@@ -43,6 +44,7 @@ final class SnapshotDirectory extends LocalSnapshotStorage {
     private final String path;
     private final RaftOptions raftOptions;
     private final Transport transport;
+    private final LongSupplier nanoClock;
     private final IncomingFiles incoming;
     private final StateMachine stateMachine;
 
@@ -55,6 +57,7 @@ final class SnapshotDirectory extends LocalSnapshotStorage {
         path = options.getSnapshotUri();
         raftOptions = options.getRaftOptions();
         transport = options.transport();
+        nanoClock = options.nanoClock();
         incoming = new IncomingFiles(Path.of(path), options.getRaftOptions().isSync());
     }
 
@@ -81,7 +84,7 @@ final class SnapshotDirectory extends LocalSnapshotStorage {
     @Override
     public @Nullable SnapshotCopier startToCopyFrom(String uri, SnapshotCopierOptions options) {
         try {
-            SnapshotFetch fetch = new SnapshotFetch(new OfferedSnapshot(transport, uri), incoming, this);
+            SnapshotFetch fetch = new SnapshotFetch(new OfferedSnapshot(transport, uri, nanoClock), incoming, this);
             fetch.start();
             return fetch;
         } catch (IllegalArgumentException e) {

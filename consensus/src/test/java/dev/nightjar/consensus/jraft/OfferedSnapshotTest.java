@@ -43,7 +43,7 @@ final class OfferedSnapshotTest {
     private static UUID idOf(String address, String name, Path file) throws IOException {
         LocalSnapshotMetaTable table = new LocalSnapshotMetaTable(new RaftOptions());
         table.addFile(name, SnapshotFiles.describe(file, SnapshotMeta.getDefaultInstance()));
-        return new OfferedSnapshot(Transport.none(), address)
+        return new OfferedSnapshot(Transport.none(), address, System::nanoTime)
                 .files(table)
                 .getFirst()
                 .id();
@@ -93,7 +93,7 @@ final class OfferedSnapshotTest {
         Path file = file("large", chunks * RequestReceiver.MAX_CHUNK_BYTES);
         table.addFile("a", SnapshotFiles.describe(file, SnapshotMeta.getDefaultInstance()));
         DistantLeader leader = new DistantLeader();
-        OfferedSnapshot offered = new OfferedSnapshot(leader, "remote://m1:1/7");
+        OfferedSnapshot offered = new OfferedSnapshot(leader, "remote://m1:1/7", System::nanoTime);
         assertThat(offered.files(table)).hasSize(1);
         for (int i = 0; i < chunks; i++) {
             assertThat(offered.read("a", (long) i * RequestReceiver.MAX_CHUNK_BYTES)
@@ -120,7 +120,7 @@ final class OfferedSnapshotTest {
     @ParameterizedTest
     @ValueSource(strings = {"", "remote://host:1/7", "remote://m1:1/9999999999999999999"})
     void an_address_that_the_engine_would_not_make_is_refused(String address) {
-        assertThatThrownBy(() -> new OfferedSnapshot(Transport.none(), address))
+        assertThatThrownBy(() -> new OfferedSnapshot(Transport.none(), address, System::nanoTime))
                 .isInstanceOf(IllegalArgumentException.class);
     }
 }
