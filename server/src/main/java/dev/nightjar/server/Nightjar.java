@@ -290,16 +290,18 @@ public final class Nightjar implements AutoCloseable {
 
     /** A member serves once it has told all others its name and addresses, which needs a leader and a quorum. */
     private static void awaitPublished(Node node) throws StartFailure {
-        CompletableFuture<Void> published = node.publishSelf();
         try {
-            CompletableFuture.anyOf(published, node.stopped()).get();
+            CompletableFuture.anyOf(node.publishSelf(), node.stopped()).get();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new StartFailure("interrupted while waiting for a leader", e);
         } catch (ExecutionException e) {
-            throw new StartFailure("cannot join the cluster: " + e.getMessage(), e);
+            if (!node.stopped().isDone()) {
+                throw new StartFailure("cannot join the cluster: " + e.getMessage(), e);
+            }
         }
-        if (!published.isDone()) {
+        // A stop also fails the publication, so only this tells the two outcomes apart.
+        if (node.stopped().isDone()) {
             Throwable reason = node.stopped().join();
             String message = String.valueOf(reason.getMessage());
             boolean explained = reason instanceof MemberRemovedException || reason instanceof MemberLostException;
