@@ -17,6 +17,8 @@ import java.util.stream.Stream;
 
 /** JRaft creates a snapshot's directory and metadata file with the process's umask, so this writer creates them first. */
 final class OwnerOnlySnapshotWriter extends LocalSnapshotWriter {
+    private volatile boolean synced;
+
     private OwnerOnlySnapshotWriter(Path directory, LocalSnapshotStorage storage, RaftOptions options) {
         super(directory.toString(), storage, options);
     }
@@ -42,9 +44,16 @@ final class OwnerOnlySnapshotWriter extends LocalSnapshotWriter {
                 .close();
     }
 
+    /**
+     * Writes the metadata once, in {@link Snapshots#register}. JRaft syncs again when it closes the writer, and would
+     * stop the member if the disk were full by then.
+     */
     @Override
     public boolean sync() throws IOException {
-        prepareMetadata(Path.of(getPath()));
-        return super.sync();
+        if (!synced) {
+            prepareMetadata(Path.of(getPath()));
+            synced = super.sync();
+        }
+        return synced;
     }
 }

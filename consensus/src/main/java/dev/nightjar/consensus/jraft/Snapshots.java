@@ -60,8 +60,8 @@ final class Snapshots {
     }
 
     /**
-     * Makes the names in a new snapshot durable, and writes the list of its files as the engine is about to do once more.
-     * It would end the member for a disk that is full only then, or take the snapshot for complete.
+     * Makes the names in a new snapshot durable, and writes the list of its files. If that were left to JRaft, it would
+     * stop the member on a full disk, or take the snapshot for complete.
      */
     static void register(SnapshotWriter writer, SnapshotMeta meta) throws IOException {
         Path directory = Path.of(writer.getPath());
