@@ -18,7 +18,9 @@ import dev.nightjar.core.cluster.MemberRegistry;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -80,6 +82,9 @@ final class MembershipKeeper {
 
     /** Worker only; keeps a step that fails repeatedly from being logged each time. */
     private @Nullable Step lastFailed;
+
+    /** Worker only. A voter with a full or stalled disk responds, but does not take over; the others are tried next. */
+    private final Set<MemberId> failedSuccessors = new HashSet<>();
 
     /** @param log replicates a change of the registry */
     MembershipKeeper(
@@ -231,12 +236,14 @@ final class MembershipKeeper {
     /** A leader never removes itself: JRaft would let it confirm reads by a majority that it is no part of. */
     private void handOver() {
         MemberId successor = membership.members().voters().stream()
-                .filter(voter -> !voter.equals(self) && isAlive(voter))
+                .filter(voter -> !voter.equals(self) && isAlive(voter) && !failedSuccessors.contains(voter))
                 .max(Comparator.comparingLong(membership::logEnd))
                 .orElse(null);
         if (successor != null) {
+            failedSuccessors.add(successor); // unless the next line returns
             consensus.transferLeadership(successor).join();
         }
+        failedSuccessors.clear();
     }
 
     /** Starts to repair differences between registry and configuration, if this member leads. Called periodically. */

@@ -15,6 +15,7 @@ import dev.nightjar.server.StartFailure;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -152,6 +153,22 @@ class DiskFaultTest {
             return firstLeader().put("again", 1).isOk();
         });
         awaitHealthy(firstLeader());
+    }
+
+    @Test
+    void a_leader_is_removed_although_its_first_choice_of_successor_is_full() throws Exception {
+        start(ClusterSettings.of(4).with("strict-reconfig-check", "false"));
+        AdminClient leader = new AdminClient(cluster.member(first));
+        // Of equally current voters, the one with the lowest ID is tried first.
+        LocalMember full = cluster.members().stream()
+                .filter(member -> !member.equals(leader.member()))
+                .min(Comparator.comparing(member -> new AdminClient(member).id(), Long::compareUnsigned))
+                .orElseThrow();
+        full.disk().fill();
+        OperatorClient fullClient = clients.get(cluster.members().indexOf(full));
+        await("a failed check", () -> fullClient.http("/health").startsWith("503"));
+
+        assertThat(leader.remove(leader.id())).hasSize(3);
     }
 
     @Test
