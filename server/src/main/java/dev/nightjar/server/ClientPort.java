@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server;
 
+import java.util.function.Predicate;
 import dev.nightjar.api.etcdserverpb.AuthGrpc;
 import dev.nightjar.api.etcdserverpb.ClusterGrpc;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
@@ -66,6 +67,8 @@ final class ClientPort {
     /** A request in JSON may have twice the size of its message, and is then converted to that message. */
     private static final int REQUEST_COPIES = 3;
 
+    private static final String KEEP_ALIVE = LeaseGrpc.getLeaseKeepAliveMethod().getFullMethodName();
+
     private ClientPort() {}
 
     /**
@@ -93,8 +96,9 @@ final class ClientPort {
         KvService.Limits requestLimits = new KvService.Limits(maxSize, requests.maxTxnOps());
         LeaseService leases = new LeaseService(
                 node, headers, authority, observer, config.raft().electionTimeout());
-        CallGuard guard = new CallGuard(node::isLearner, node::leaderKnown, outside.calls());
-        LeaderBoundStreams streams = new LeaderBoundStreams(node::leaderKnown);
+        Predicate<String> hasLeader = method -> method.equals(KEEP_ALIVE) ? node.canRenewLeases() : node.leaderKnown();
+        CallGuard guard = new CallGuard(node::isLearner, hasLeader, outside.calls());
+        LeaderBoundStreams streams = new LeaderBoundStreams(hasLeader);
         long lookMillis = config.raft().electionTimeout().toMillis();
         var _ = loops.all()
                 .getFirst()
@@ -178,7 +182,7 @@ final class ClientPort {
     /** Methods whose calls last until the client ends them. */
     static final Set<String> ENDLESS = Set.of(
             WatchGrpc.getWatchMethod().getFullMethodName(),
-            LeaseGrpc.getLeaseKeepAliveMethod().getFullMethodName(),
+            KEEP_ALIVE,
             ElectionGrpc.getObserveMethod().getFullMethodName(),
             HealthGrpc.getWatchMethod().getFullMethodName(),
             ReflectionService.METHODS.getFirst(),

@@ -377,7 +377,16 @@ public final class Node implements AutoCloseable {
         return self == null ? parts.consensus.status().learner() : self.getIsLearner();
     }
 
-    /** Whether a leader is known; cheap. */
+    /** Whether lease renewals can reach a leader. A stalled follower still relays them, as that needs no disk. */
+    public boolean canRenewLeases() {
+        if (leaderKnown()) {
+            return true;
+        }
+        MemberId leader = parts.consensus.status().leader();
+        return leader != null && !leader.equals(identity().memberId());
+    }
+
+    /** Whether a leader is known and this member keeps up with it; cheap. */
     public boolean leaderKnown() {
         return parts.events.leadership().leader() != null && !parts.watchdog.isLeftBehind();
     }

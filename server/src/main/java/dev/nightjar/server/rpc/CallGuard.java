@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.rpc;
 
+import java.util.function.Predicate;
 import dev.nightjar.core.ApiError;
 import io.netty.handler.codec.http2.Http2Headers;
 import java.nio.ByteBuffer;
@@ -32,13 +33,16 @@ public final class CallGuard {
             Set.of("etcdserverpb.KV/Range", "etcdserverpb.Maintenance/Status", "etcdserverpb.Maintenance/Snapshot");
 
     private final BooleanSupplier learner;
-    private final BooleanSupplier leaderKnown;
+    private final Predicate<String> hasLeader;
     private final Counter counter;
 
-    /** @param learner whether this member has no vote yet */
-    public CallGuard(BooleanSupplier learner, BooleanSupplier leaderKnown, Counter counter) {
+    /**
+     * @param learner whether this member has no vote yet
+     * @param hasLeader whether this member has a leader for the purposes of the method with the given full name
+     */
+    public CallGuard(BooleanSupplier learner, Predicate<String> hasLeader, Counter counter) {
         this.learner = learner;
-        this.leaderKnown = leaderKnown;
+        this.hasLeader = hasLeader;
         this.counter = counter;
     }
 
@@ -53,13 +57,13 @@ public final class CallGuard {
             return ApiError.INVALID_CLIENT_VERSION;
         }
         counter.clientRequest(stream, version == null ? UNKNOWN_VERSION : version.toString());
-        return wantsLeader(headers) && !leaderKnown.getAsBoolean() ? ApiError.NO_LEADER : null;
+        return wantsLeader(headers) && !hasLeader.test(method) ? ApiError.NO_LEADER : null;
     }
 
     /** Whether the client wants to be served only by a member that knows a leader. */
     static boolean wantsLeader(Http2Headers headers) {
-        CharSequence hasLeader = headers.get(HAS_LEADER);
-        return hasLeader != null && CharSequence.compare(hasLeader, "true") == 0;
+        CharSequence value = headers.get(HAS_LEADER);
+        return value != null && CharSequence.compare(value, "true") == 0;
     }
 
     /** Header values arrive as bytes, one to a character. */

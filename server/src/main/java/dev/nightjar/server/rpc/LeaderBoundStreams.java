@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.rpc;
 
+import java.util.Map;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
@@ -12,7 +13,7 @@ import io.grpc.Status;
 import io.netty.handler.codec.http2.Http2Headers;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 
 /**
  * The streams of clients that want a member with a leader. When this one has had none for a while, because it is cut off
@@ -22,24 +23,32 @@ public final class LeaderBoundStreams {
     /** Looks in a row that find no leader: an election may take one or two, and to come again costs a client more. */
     private static final int MOST_LOOKS = 3;
 
-    private final BooleanSupplier leaderKnown;
+    private final Predicate<String> hasLeader;
     private final Set<Stream> streams = ConcurrentHashMap.newKeySet();
-    private int vainLooks;
 
-    public LeaderBoundStreams(BooleanSupplier leaderKnown) {
-        this.leaderKnown = leaderKnown;
+    /** For each method that has had a stream, the consecutive looks that found no leader. */
+    private final Map<String, Integer> vainLooks = new ConcurrentHashMap<>();
+
+    /** @param hasLeader see {@link CallGuard#CallGuard} */
+    public LeaderBoundStreams(Predicate<String> hasLeader) {
+        this.hasLeader = hasLeader;
     }
 
     /** Sees whether there is a leader; to be called once in each election timeout, by one thread at a time. */
     public void look() {
-        vainLooks = leaderKnown.getAsBoolean() ? 0 : vainLooks + 1;
-        if (vainLooks >= MOST_LOOKS) {
-            streams.forEach(stream -> stream.loop().execute(stream::loseLeader));
-        }
+        vainLooks.replaceAll((method, looks) -> hasLeader.test(method) ? 0 : looks + 1);
+        vainLooks.forEach((method, looks) -> {
+            if (looks >= MOST_LOOKS) {
+                streams.stream()
+                        .filter(stream -> stream.method.equals(method))
+                        .forEach(stream -> stream.loop().execute(stream::loseLeader));
+            }
+        });
     }
 
-    RawCall.Listener start(RawCall call, Http2Headers headers, RawHandler handler) {
-        Stream stream = new Stream(call);
+    RawCall.Listener start(String method, RawCall call, Http2Headers headers, RawHandler handler) {
+        vainLooks.putIfAbsent(method, 0);
+        Stream stream = new Stream(method, call);
         RawCall.Listener listener = handler.start(stream, headers);
         if (!stream.over) {
             stream.listener = listener;
@@ -50,11 +59,13 @@ public final class LeaderBoundStreams {
 
     /** Owned by its loop. */
     private final class Stream extends ForwardingCall {
+        private final String method;
         private RawCall.Listener listener = RawCall.Listener.DEAF;
         private boolean over;
 
-        Stream(RawCall call) {
+        Stream(String method, RawCall call) {
             super(call);
+            this.method = method;
         }
 
         /** To the handler it is as if the client had gone. */

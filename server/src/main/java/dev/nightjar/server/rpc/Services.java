@@ -158,7 +158,7 @@ public final class Services {
                 return RawCall.Listener.DEAF;
             }
             return stream && CallGuard.wantsLeader(headers)
-                    ? streams.start(call, headers, handler)
+                    ? streams.start(method, call, headers, handler)
                     : handler.start(call, headers);
         });
     }

@@ -20,7 +20,7 @@ final class CallGuardTest {
     private boolean leaderKnown;
     private final List<String> counted = new ArrayList<>();
     private final CallGuard guard =
-            new CallGuard(() -> learner, () -> leaderKnown, (stream, version) -> counted.add(stream + " " + version));
+            new CallGuard(() -> learner, _ -> leaderKnown, (stream, version) -> counted.add(stream + " " + version));
 
     private static Http2Headers headers(String... pairs) {
         Http2Headers headers = new DefaultHttp2Headers(false);

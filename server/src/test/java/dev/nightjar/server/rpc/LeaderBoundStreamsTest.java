@@ -36,7 +36,7 @@ final class LeaderBoundStreamsTest {
     };
 
     private boolean leaderKnown = true;
-    private final LeaderBoundStreams streams = new LeaderBoundStreams(() -> leaderKnown);
+    private final LeaderBoundStreams streams = new LeaderBoundStreams(_ -> leaderKnown);
 
     @AfterEach
     void stop() {
@@ -53,7 +53,7 @@ final class LeaderBoundStreamsTest {
     @Test
     void a_stream_ends_when_there_has_been_no_leader_for_three_looks() {
         FakeCall call = new FakeCall(loop);
-        var _ = streams.start(call, EmptyHttp2Headers.INSTANCE, (_, _) -> handler);
+        var _ = streams.start("method", call, EmptyHttp2Headers.INSTANCE, (_, _) -> handler);
         look(3);
         leaderKnown = false;
         look(2);
@@ -70,12 +70,12 @@ final class LeaderBoundStreamsTest {
     @Test
     void one_that_has_ended_is_left_alone() {
         FakeCall finished = new FakeCall(loop);
-        var _ = streams.start(finished, EmptyHttp2Headers.INSTANCE, (call, _) -> {
+        var _ = streams.start("method", finished, EmptyHttp2Headers.INSTANCE, (call, _) -> {
             call.finish(Status.OK, new Metadata());
             return handler;
         });
         FakeCall left = new FakeCall(loop);
-        streams.start(left, EmptyHttp2Headers.INSTANCE, (_, _) -> handler).onCancel(Status.CANCELLED);
+        streams.start("method", left, EmptyHttp2Headers.INSTANCE, (_, _) -> handler).onCancel(Status.CANCELLED);
         leaderKnown = false;
         look(3);
         assertThat(finished.status()).isEqualTo(Status.OK);

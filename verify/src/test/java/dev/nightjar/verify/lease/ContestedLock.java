@@ -6,6 +6,8 @@ package dev.nightjar.verify.lease;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.grpc.stub.MetadataUtils;
+import io.grpc.Metadata;
 import com.google.common.util.concurrent.Futures;
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.v3lockpb.LockRequest;
@@ -38,7 +40,9 @@ final class ContestedLock implements AutoCloseable {
     private volatile long sentNanos;
 
     ContestedLock(String name, long ttlSeconds, ApiClient holder, ApiClient contender) {
-        this.holder = holder;
+        Metadata requireLeader = new Metadata(); // as clientv3 does on its keep-alive stream
+        requireLeader.put(Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER), "true");
+        this.holder = holder.with(MetadataUtils.newAttachHeadersInterceptor(requireLeader));
         this.ttlSeconds = ttlSeconds;
         long contenderLease = contender.grant(600);
         sentNanos = System.nanoTime();

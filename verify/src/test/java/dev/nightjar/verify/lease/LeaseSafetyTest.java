@@ -87,7 +87,7 @@ final class LeaseSafetyTest {
     void a_holder_keeps_its_lock_while_the_disk_of_its_follower_stalls() {
         try (ContestedLock lock = lockHeldThrough(follower)) {
             cluster.member(follower).disk().freeze();
-            lock.assertHeldFor(FAULT);
+            lock.assertHeldFor(FAULT.plusSeconds(2)); // the member notices the stall after two seconds
             lock.assertRenewalsAreAcknowledged();
         }
     }
