@@ -51,7 +51,8 @@ final class PeerPort implements AutoCloseable {
                 addresses,
                 loops,
                 config.peer().links().silence(),
-                task -> Thread.ofVirtual().name("nightjar-lookup").start(task),
+                // A lookup would block the carrier of a virtual thread, and Raft's timers run on those.
+                task -> Thread.ofPlatform().daemon().name("nightjar-lookup").start(task),
                 new CallersTls(config),
                 new PeerMetrics(metrics, identity.memberId(), addresses));
     }

@@ -16,7 +16,6 @@ import io.netty.util.concurrent.Promise;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
-import java.net.UnknownHostException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -24,7 +23,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -42,7 +40,7 @@ final class Connector {
 
     private final EventLoops loops;
     private final EventLoop loop;
-    private final Executor lookups;
+    private final Lookups lookups;
     private final Destination destination;
     private final Promise<Channel> connected;
     private final Set<InetAddress> known = new HashSet<>();
@@ -59,7 +57,7 @@ final class Connector {
     record Destination(
             SocketAddress address, int rotation, @Nullable InetAddress fallback) {}
 
-    private Connector(EventLoops loops, EventLoop loop, Executor lookups, Destination destination) {
+    private Connector(EventLoops loops, EventLoop loop, Lookups lookups, Destination destination) {
         this.loops = loops;
         this.loop = loop;
         this.lookups = lookups;
@@ -70,10 +68,9 @@ final class Connector {
     /**
      * Starts to connect, from any thread. There is no timeout: the caller has to {@link #abort}.
      *
-     * @param lookups runs name lookups, which block
      * @return an active channel without handlers; listeners added on the loop run before anything is read
      */
-    static Future<Channel> connect(EventLoops loops, EventLoop loop, Executor lookups, Destination destination) {
+    static Future<Channel> connect(EventLoops loops, EventLoop loop, Lookups lookups, Destination destination) {
         Connector connector = new Connector(loops, loop, lookups, destination);
         loop.execute(connector::start);
         return connector.connected;
@@ -107,25 +104,20 @@ final class Connector {
             attempt(untried.remove());
         } else if (!resolving) {
             resolving = true;
-            lookups.execute(() -> resolve(name));
+            lookups.resolve(name.getHostString())
+                    .whenComplete((found, failure) -> resolved(candidates(found), name.getPort(), failure));
         }
     }
 
-    /** Runs off the loop. */
-    private void resolve(InetSocketAddress name) {
-        List<InetAddress> addresses = new ArrayList<>();
-        Exception failure = null;
-        try {
-            addresses.addAll(HostNames.resolve(name.getHostString()));
-        } catch (UnknownHostException | RuntimeException e) {
-            failure = e;
-        }
+    /** The addresses to try, in order; {@code found} is null if the lookup failed. Any thread. */
+    private List<InetAddress> candidates(@Nullable List<InetAddress> found) {
+        List<InetAddress> addresses = found == null ? new ArrayList<>() : new ArrayList<>(found);
         Collections.rotate(addresses, -destination.rotation());
         InetAddress fallback = destination.fallback();
         if (fallback != null) {
             addresses.add(fallback);
         }
-        resolved(addresses, name.getPort(), failure);
+        return addresses;
     }
 
     private void resolved(List<InetAddress> addresses, int port, @Nullable Throwable failure) {

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 @SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
 public final class PageClient {
     private final EventLoops loops;
-    private final Executor lookups;
+    private final Lookups lookups;
     private final int mostBytes;
 
     /** What a server has answered. */
@@ -44,7 +44,7 @@ public final class PageClient {
      */
     public PageClient(EventLoops loops, Executor lookups, int mostBytes) {
         this.loops = loops;
-        this.lookups = lookups;
+        this.lookups = new Lookups(lookups);
         this.mostBytes = mostBytes;
     }
 

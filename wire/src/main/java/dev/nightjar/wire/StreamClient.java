@@ -36,7 +36,7 @@ public final class StreamClient {
     private static final WriteBufferWaterMark WRITES = new WriteBufferWaterMark(64 * 1024, 512 * 1024);
 
     private final EventLoops loops;
-    private final Executor lookups;
+    private final Lookups lookups;
     private final Limits limits;
 
     /**
@@ -80,7 +80,7 @@ public final class StreamClient {
     /** @param lookups runs the search for the addresses of host names, which blocks */
     public StreamClient(EventLoops loops, Executor lookups, Limits limits) {
         this.loops = loops;
-        this.lookups = lookups;
+        this.lookups = new Lookups(lookups);
         this.limits = limits;
     }
 

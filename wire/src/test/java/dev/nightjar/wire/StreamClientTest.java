@@ -153,6 +153,34 @@ class StreamClientTest {
     }
 
     @Test
+    void calls_share_a_pending_lookup_but_not_a_finished_one() throws Exception {
+        try (var port = TestPort.open()) {
+            BlockingQueue<Runnable> lookups = new LinkedBlockingQueue<>();
+            var client =
+                    new StreamClient(port.loops, lookups::add, new StreamClient.Limits(MAX_MESSAGE_BYTES, LONG, LONG));
+            var byName = InetSocketAddress.createUnresolved(
+                    "localhost", port.address().getPort());
+            var target = new StreamClient.Target(byName, "test.Echo/Bidi", null);
+            List<Call> calls = List.of(new Call(port.loops, client, target), new Call(port.loops, client, target));
+            Call byAddress = call(port, "Bidi"); // on the same loop, so the other two have begun when it responds
+            byAddress.send(Bytes.of("a"));
+            assertThat(byAddress.next()).isEqualTo(Bytes.of("a"));
+
+            assertThat(lookups).hasSize(1);
+            lookups.remove().run();
+            for (Call call : calls) {
+                call.send(Bytes.of("b"));
+                assertThat(call.next()).isEqualTo(Bytes.of("b"));
+            }
+
+            lookups.forEach(Runnable::run); // a slow connect repeats the lookup
+            lookups.clear();
+            var _ = new Call(port.loops, client, target);
+            assertThat(lookups.poll(60, TimeUnit.SECONDS)).isNotNull();
+        }
+    }
+
+    @Test
     void the_servers_status_is_told() throws Exception {
         try (var port = TestPort.open()) {
             Call call = call(port, "Fail");

@@ -1,0 +1,54 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire;
+
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+
+/**
+ * Resolves host names off the event loops, with at most one pending lookup per name. Thread-safe.
+ *
+ * <p>The JVM runs uncached lookups of one name one after another. With a slow resolver, those of abandoned connection
+ * attempts would pile up until no attempt gets a result in time.
+ */
+final class Lookups {
+    private final Executor executor;
+    private final Map<String, CompletableFuture<List<InetAddress>>> pending = new ConcurrentHashMap<>();
+
+    /** @param executor runs the lookups, which block */
+    Lookups(Executor executor) {
+        this.executor = executor;
+    }
+
+    /** The result is shared, so callers must not complete or cancel it. */
+    CompletableFuture<List<InetAddress>> resolve(String host) {
+        var result = new CompletableFuture<List<InetAddress>>();
+        CompletableFuture<List<InetAddress>> running = pending.putIfAbsent(host, result);
+        if (running != null) {
+            return running;
+        }
+        executor.execute(() -> {
+            try {
+                result.complete(lookUp(host));
+            } catch (UnknownHostException | RuntimeException e) {
+                result.completeExceptionally(e);
+            }
+        });
+        return result;
+    }
+
+    private List<InetAddress> lookUp(String host) throws UnknownHostException {
+        try {
+            return HostNames.resolve(host);
+        } finally {
+            pending.remove(host);
+        }
+    }
+}
