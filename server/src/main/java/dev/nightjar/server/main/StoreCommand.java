@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * {@code nightjar store}: looks at the files of a server that does not run, and changes none. Main thread.
@@ -34,19 +35,19 @@ final class StoreCommand {
 
             Usage:
 
-              nightjar store verify [--data-dir DIR]
+              nightjar store verify [--data-dir DIR] [--wal-dir DIR]
                 Check every frame of the store and every entry of the consensus log, the snapshots, and the index
                 image against the records. Prints a line for each check and names file and offset of each damage.
                 Exit code 1 if there is any.
 
-              nightjar store stat [--data-dir DIR] [-w simple|json]
+              nightjar store stat [--data-dir DIR] [--wal-dir DIR] [-w simple|json]
                 Show what the store holds and how much room it takes.
 
               nightjar store -h | --help
                 Show this text.
 
             DIR is the server's; without it the one in the environment (NIGHTJAR_DATA_DIR, ETCD_DATA_DIR), else
-            default.etcd in the working directory.
+            default.etcd in the working directory. --wal-dir names a log that was moved or copied since the last start.
             """;
 
     private static final int OK = 0;
@@ -64,7 +65,7 @@ final class StoreCommand {
     /** Does what is asked; returns the exit code. */
     int run(List<String> arguments, Map<String, String> environment) {
         try {
-            CommandWords line = CommandWords.read(arguments, Set.of("data-dir", "write-out"), Set.of());
+            CommandWords line = CommandWords.read(arguments, Set.of("data-dir", "wal-dir", "write-out"), Set.of());
             if (line.help()) {
                 out.print(USAGE);
                 return OK;
@@ -89,14 +90,16 @@ final class StoreCommand {
         if (!form.equals("simple") && !form.equals("json")) {
             throw new ConfigException("unknown form of output \"" + form + "\": simple or json");
         }
+        String walDir = line.value("wal-dir", "");
+        Path wal = walDir.isEmpty() ? null : Path.of(walDir);
         return switch (line.words().getFirst()) {
             case "verify" -> {
                 if (form.equals("json")) {
                     throw new ConfigException("verify prints text only");
                 }
-                yield verify(data);
+                yield verify(data, wal);
             }
-            case "stat" -> stat(data, form.equals("json"));
+            case "stat" -> stat(data, wal, form.equals("json"));
             default ->
                 throw new ConfigException("unknown command \"" + line.words().getFirst() + "\"");
         };
@@ -111,14 +114,14 @@ final class StoreCommand {
         return Path.of(line.value("data-dir", otherwise));
     }
 
-    private int verify(Path data) throws IOException, UnusableFilesException {
-        try (StoppedMember member = StoppedMember.open(data)) {
+    private int verify(Path data, @Nullable Path wal) throws IOException, UnusableFilesException {
+        try (StoppedMember member = StoppedMember.open(data, wal)) {
             return new StoreVerification(member, out).run() ? OK : FAILED;
         }
     }
 
-    private int stat(Path data, boolean json) throws IOException, UnusableFilesException {
-        try (StoppedMember member = StoppedMember.open(data)) {
+    private int stat(Path data, @Nullable Path wal, boolean json) throws IOException, UnusableFilesException {
+        try (StoppedMember member = StoppedMember.open(data, wal)) {
             StoreSummary summary = StoreSummary.of(member, StoreFigures.read(FileSystem.real(), member.store()));
             out.print(json ? summary.json() : summary.text());
             return OK;

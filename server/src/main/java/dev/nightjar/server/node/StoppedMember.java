@@ -22,10 +22,12 @@ import org.jspecify.annotations.Nullable;
 public final class StoppedMember implements AutoCloseable {
 
     private final Path root;
+    private final @Nullable Path logDirectory;
     private final Identity identity;
     private final @Nullable FileChannel lockFile;
 
-    private StoppedMember(Path root, Identity identity, @Nullable FileChannel lockFile) {
+    private StoppedMember(Path root, @Nullable Path logDirectory, Identity identity, @Nullable FileChannel lockFile) {
+        this.logDirectory = logDirectory;
         this.root = root;
         this.identity = identity;
         this.lockFile = lockFile;
@@ -34,9 +36,10 @@ public final class StoppedMember implements AutoCloseable {
     /**
      * Locks a directory. A copy of one may be without its lock file; nothing is locked then.
      *
-     * @throws UnusableFilesException if it is not a member's, or a server has it
+     * @param logDirectory {@code --wal-dir}, or null to look for the log
+     * @throws UnusableFilesException if it is not a member's, a server has it, or the log is another member's
      */
-    public static StoppedMember open(Path root) throws UnusableFilesException {
+    public static StoppedMember open(Path root, @Nullable Path logDirectory) throws UnusableFilesException {
         try {
             if (!Files.isDirectory(root)) {
                 throw new UnusableFilesException("there is no data directory " + root);
@@ -45,10 +48,13 @@ public final class StoppedMember implements AutoCloseable {
             if (!Files.exists(root.resolve(DataDirectory.FORMAT_FILE))) {
                 throw new UnusableFilesException("no server has ever written to the data directory " + root);
             }
+            if (logDirectory != null) {
+                requireSameOwner(root, logDirectory);
+            }
             FileChannel lockFile = lock(root);
             boolean opened = false;
             try {
-                StoppedMember member = new StoppedMember(root, DataDirectory.readFormat(root), lockFile);
+                StoppedMember member = new StoppedMember(root, logDirectory, DataDirectory.readFormat(root), lockFile);
                 opened = true;
                 return member;
             } finally {
@@ -58,6 +64,15 @@ public final class StoppedMember implements AutoCloseable {
             }
         } catch (IOException e) {
             throw new UnusableFilesException("cannot read the data directory " + root + ": " + e, e);
+        }
+    }
+
+    private static void requireSameOwner(Path root, Path logDirectory) throws IOException, UnusableFilesException {
+        OwnerFile owner = OwnerFile.read(root);
+        OwnerFile logOwner = OwnerFile.read(logDirectory);
+        if (owner != null && logOwner != null && !logOwner.isSameOwner(owner)) {
+            throw new UnusableFilesException(
+                    logDirectory + " belongs to " + logOwner.describe() + ", not to " + owner.describe());
         }
     }
 
@@ -100,8 +115,11 @@ public final class StoppedMember implements AutoCloseable {
         return root.resolve(DataDirectory.STORE);
     }
 
-    /** The directory of the consensus log: the default one if it holds a log, else where the log was last used. */
+    /** The directory of the consensus log: the given one, else the default if it holds a log, else the last one used. */
     public Path wal() throws IOException {
+        if (logDirectory != null) {
+            return logDirectory;
+        }
         Path wal = root.resolve(DataDirectory.WAL);
         OwnerFile owner = OwnerFile.read(root);
         if (owner == null || Ownership.hasLog(wal)) {

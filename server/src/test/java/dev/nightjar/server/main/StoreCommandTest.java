@@ -53,6 +53,10 @@ class StoreCommandTest {
     }
 
     private Nightjar start() throws Exception {
+        return start(data);
+    }
+
+    private static Nightjar start(Path data) throws Exception {
         return Nightjar.start(ServerConfig.of(Map.of(
                 "data-dir", data.toString(),
                 "listen-client-urls", "http://127.0.0.1:0",
@@ -135,6 +139,22 @@ class StoreCommandTest {
         assertThat(run(Map.of("ETCD_DATA_DIR", data.toString()), "store", command))
                 .isEqualTo(1);
         assertThat(text(err)).contains("not Nightjar's");
+    }
+
+    @Test
+    void a_log_that_was_moved_is_verified_where_the_flag_names_it() throws Exception {
+        start().close();
+        Path moved = Files.move(data.resolve("wal"), directory.resolve("moved"));
+        assertThat(run(Map.of(), "store", "verify", "--data-dir=" + data)).isEqualTo(1);
+
+        assertThat(run(Map.of(), "store", "verify", "--data-dir=" + data, "--wal-dir=" + moved))
+                .isZero();
+
+        start(directory.resolve("other")).close();
+        String foreign = "--wal-dir=" + directory.resolve("other/wal");
+        assertThat(run(Map.of(), "store", "verify", "--data-dir=" + data, foreign))
+                .isEqualTo(1);
+        assertThat(text(err)).contains("belongs to");
     }
 
     @ParameterizedTest
