@@ -168,7 +168,7 @@ final class ServerProcess {
 
     private void tellFailure(Exception failure) {
         String message = String.valueOf(failure.getMessage());
-        if (!message.contains("--initial-cluster")) {
+        if (!message.contains("--initial-cluster ") && !message.contains("--initial-cluster=")) {
             var line = LOG.atError().addMarker(LogMarkers.FATAL);
             // What is expected to go wrong is told in a sentence; only what is not needs the place in the code.
             boolean expected = failure instanceof StartFailure

@@ -13,6 +13,7 @@ import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.node.MemberLostException;
 import dev.nightjar.server.node.MemberRemovedException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -189,6 +190,19 @@ class ServerProcessTest {
                         "forgot to set --initial-cluster?",
                         "forgot to set" + " --initial-advertise-peer-urls?");
         assertThat(fields("failed to start")).containsEntry("error", error);
+    }
+
+    @Test
+    void lost_data_is_a_fatal_error_without_hints_about_flags() throws ConfigException {
+        String error = MemberLostException.withInstructions("the log is missing");
+        ServerProcess process = process(Map.of(), (_, _) -> {
+            throw new StartFailure(error);
+        });
+
+        assertThat(process.start(List.of())).isFalse();
+
+        assertThat(lines.messages()).endsWith("the server cannot start");
+        assertThat(fields("the server cannot start")).containsEntry("error", error);
     }
 
     private Launcher.Running serve(ServerConfig config, dev.nightjar.server.observe.Metrics metrics) {
