@@ -153,9 +153,10 @@ final class PeerLedger implements AutoCloseable {
 
     /** Completes when the current state has been written, or the write has failed. */
     CompletableFuture<Void> saveAsync() {
+        // On a frozen disk a virtual thread would block its carrier, which JRaft's timers need.
         return CompletableFuture.runAsync(
                 this::save,
-                task -> Thread.ofVirtual().name("nightjar-peer-ledger").start(task));
+                task -> Thread.ofPlatform().daemon().name("nightjar-peer-ledger").start(task));
     }
 
     private boolean save() {
