@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server;
 
-import java.util.function.Predicate;
 import dev.nightjar.api.etcdserverpb.AuthGrpc;
 import dev.nightjar.api.etcdserverpb.ClusterGrpc;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
@@ -57,6 +56,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** The port for clients: what is served there and within which limits. Used by the thread that starts the server. */

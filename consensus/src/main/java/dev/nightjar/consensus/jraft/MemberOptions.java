@@ -4,12 +4,12 @@
  */
 package dev.nightjar.consensus.jraft;
 
-import java.util.function.LongSupplier;
 import com.alipay.sofa.jraft.option.NodeOptions;
 import com.google.protobuf.Message;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.Transport;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 
 /**

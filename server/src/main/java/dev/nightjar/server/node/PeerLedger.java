@@ -156,7 +156,10 @@ final class PeerLedger implements AutoCloseable {
         // On a frozen disk a virtual thread would block its carrier, which JRaft's timers need.
         return CompletableFuture.runAsync(
                 this::save,
-                task -> Thread.ofPlatform().daemon().name("nightjar-peer-ledger").start(task));
+                task -> Thread.ofPlatform()
+                        .daemon()
+                        .name("nightjar-peer-ledger")
+                        .start(task));
     }
 
     private boolean save() {

@@ -4,13 +4,13 @@
  */
 package dev.nightjar.server.rpc;
 
-import java.util.Map;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.handler.codec.http2.Http2Headers;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;

@@ -75,7 +75,8 @@ final class LeaderBoundStreamsTest {
             return handler;
         });
         FakeCall left = new FakeCall(loop);
-        streams.start("method", left, EmptyHttp2Headers.INSTANCE, (_, _) -> handler).onCancel(Status.CANCELLED);
+        streams.start("method", left, EmptyHttp2Headers.INSTANCE, (_, _) -> handler)
+                .onCancel(Status.CANCELLED);
         leaderKnown = false;
         look(3);
         assertThat(finished.status()).isEqualTo(Status.OK);

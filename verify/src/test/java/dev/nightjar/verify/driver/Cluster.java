@@ -187,6 +187,11 @@ public final class Cluster implements AutoCloseable {
         return parts.get(member).port.advertisedUrl;
     }
 
+    /** Where a member listens for peers, past any {@link PeerLines}. */
+    public String peerListenUrl(int member) {
+        return parts.get(member).port.listenUrl;
+    }
+
     /** Whether a member has ended because it was removed. */
     public boolean isRemoved(int member) {
         return server(member).hasStarted()

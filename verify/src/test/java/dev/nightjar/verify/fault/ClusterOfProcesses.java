@@ -98,6 +98,11 @@ final class ClusterOfProcesses implements TestedCluster {
     }
 
     @Override
+    public String peerListenUrl(int member) {
+        return cluster.peerListenUrl(member);
+    }
+
+    @Override
     public String nextPeerUrl() {
         return cluster.nextPeerUrl();
     }

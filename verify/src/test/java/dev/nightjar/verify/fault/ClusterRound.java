@@ -49,7 +49,7 @@ import org.slf4j.LoggerFactory;
  *   <li>no watch has a gap, a duplicate or a reordering;
  *   <li>no lease ends early, no two clients hold the lock, and abandoned leases expire ({@link LeaseWorkload});
  *   <li>acknowledged auth, membership and alarm changes are visible at once ({@link AuthChangeClient}, {@link Operator});
- *   <li>writes resume while a majority is healthy, and all members end with the same hash ({@link Recovery}).
+ *   <li>writes and lease expiry resume while a majority is healthy, and all members end with the same hash ({@link Recovery}).
  * </ul>
  *
  * <p>Used by one thread; the clients have their own.
@@ -183,9 +183,9 @@ final class ClusterRound {
             members.forEach(this::useRegisters);
         }
         // The other rounds end their faults at a random stage of the failover.
-        if (unhealthy.size() == 1 && random.nextInt(3) > 0) {
+        if (unhealthy.size() == 1 && random.nextBoolean()) {
             new Recovery(cluster)
-                    .awaitWritesOfMajority(cluster.others(unhealthy.iterator().next()));
+                    .awaitProgressOfMajority(cluster.others(unhealthy.iterator().next()));
             goOnFor(random.nextInt(MOST_ANSWERS));
         }
         cluster.recover();

@@ -119,7 +119,7 @@ record Operator(TestedCluster cluster, RandomGenerator random) {
 
     private boolean servesPeers(int member) {
         try {
-            String address = URI.create(cluster.peerUrl(member)).getAuthority();
+            String address = URI.create(cluster.peerListenUrl(member)).getAuthority();
             return ServerHttp.send(address, "GET", "/members", "").statusCode() == 200;
         } catch (UncheckedIOException e) {
             return false;

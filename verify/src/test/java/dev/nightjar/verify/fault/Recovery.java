@@ -12,8 +12,10 @@ import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.etcdserverpb.HashKVRequest;
 import dev.nightjar.api.etcdserverpb.HashKVResponse;
+import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
+import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -42,8 +44,11 @@ record Recovery(TestedCluster cluster) {
         long _ = api.put(ByteString.copyFromUtf8("recovered"), ByteString.EMPTY);
     }
 
-    /** Fails unless writes through each of these members succeed soon, while the faults of the others last. */
-    void awaitWritesOfMajority(List<Integer> healthy) {
+    /**
+     * Fails unless writes through each of these members succeed soon and a lease expires, while the faults of the others
+     * last. Followers can commit writes for a leader whose disk is frozen, but only a working leader expires leases.
+     */
+    void awaitProgressOfMajority(List<Integer> healthy) {
         for (int member : healthy) {
             Await.untilTaken("a write on member " + member + " of the healthy majority", FAILOVER_LIMIT, () -> {
                 try (ApiClient api = new ApiClient(cluster.endpoint(member))) {
@@ -52,6 +57,21 @@ record Recovery(TestedCluster cluster) {
                             .put(ApiClient.putRequest("majority", ByteString.EMPTY));
                 }
             });
+        }
+        try (ApiClient api = new ApiClient(cluster.endpoint(healthy.getFirst()))) {
+            long[] lease = {0};
+            Await.untilTaken("a lease of the healthy majority", FAILOVER_LIMIT, () -> lease[0] = api.grant(1));
+            Await.polling("the expiry of a lease of the healthy majority", FAILOVER_LIMIT, () -> isGone(api, lease[0]));
+        }
+    }
+
+    private static boolean isGone(ApiClient api, long lease) {
+        try {
+            return api.lease().leaseLeases(LeaseLeasesRequest.getDefaultInstance()).getLeasesList().stream()
+                    .noneMatch(status -> status.getID() == lease);
+        } catch (StatusRuntimeException e) {
+            Calls.requireTransient(e);
+            return false;
         }
     }
 

@@ -30,6 +30,11 @@ interface TestedCluster {
 
     String peerUrl(int member);
 
+    /** Where the test itself can reach a member's peer port. */
+    default String peerListenUrl(int member) {
+        return peerUrl(member);
+    }
+
     Path dataDirectory(int member);
 
     /** The peer URL of the member that {@link #join} starts. */

@@ -6,16 +6,16 @@ package dev.nightjar.verify.lease;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.grpc.stub.MetadataUtils;
-import io.grpc.Metadata;
 import com.google.common.util.concurrent.Futures;
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.v3lockpb.LockRequest;
 import dev.nightjar.api.v3lockpb.LockResponse;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.RenewalCall;
+import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import io.grpc.stub.MetadataUtils;
 import java.time.Duration;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
