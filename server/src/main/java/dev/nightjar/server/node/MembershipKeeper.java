@@ -76,7 +76,7 @@ final class MembershipKeeper {
             0,
             TimeUnit.SECONDS,
             new ArrayBlockingQueue<>(MAX_QUEUED_CHANGES),
-            Thread.ofVirtual().name("nightjar-membership").factory());
+            task -> Thread.ofVirtual().name("nightjar-membership").unstarted(task));
     private final AtomicBoolean repairing = new AtomicBoolean();
     private volatile long nextRepairNanos = System.nanoTime();
 
