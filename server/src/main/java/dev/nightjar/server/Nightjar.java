@@ -17,7 +17,6 @@ import dev.nightjar.server.http.HashPage;
 import dev.nightjar.server.http.HttpFrontend;
 import dev.nightjar.server.http.MonitoringPages;
 import dev.nightjar.server.http.PeerFrontend;
-import dev.nightjar.server.integrity.Scrubber;
 import dev.nightjar.server.node.MemberDisk;
 import dev.nightjar.server.node.MemberLostException;
 import dev.nightjar.server.node.MemberRemovedException;

@@ -47,8 +47,9 @@ final class NodeHealth implements HealthSource {
     }
 
     @Override
-    public @Nullable StorageFault storageFault() {
-        return node.storageFault();
+    public @Nullable Fault storageFault() {
+        StorageFault fault = node.storageFault();
+        return fault == null ? null : new Fault(fault.reason(), fault.stalled());
     }
 
     @Override

@@ -15,10 +15,8 @@ import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.CommandCodec.Command;
-import dev.nightjar.core.cluster.MinorVersion;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,7 +58,7 @@ final class CommandChecks {
             case LEASE_RENEW -> LeaseRenewals.decode(body);
             case AUTH -> decodeAuth(body);
             case DOWNGRADE -> ProtoParser.parse(DowngradeRequest.parser(), body);
-            case CLUSTER_VERSION -> decodeVersion(body);
+            case CLUSTER_VERSION -> throw new IllegalArgumentException("only the leader proposes it");
         };
     }
 
@@ -76,13 +74,5 @@ final class CommandChecks {
         return change == AuthChange.LOGIN
                 ? Login.decode(body, 1)
                 : ProtoParser.parse(change.requests(), ByteBuffer.wrap(body, 1, body.length - 1));
-    }
-
-    private static MinorVersion decodeVersion(byte[] body) {
-        MinorVersion version = MinorVersion.parse(new String(body, StandardCharsets.US_ASCII));
-        if (version == null) {
-            throw new IllegalArgumentException("not a version");
-        }
-        return version;
     }
 }

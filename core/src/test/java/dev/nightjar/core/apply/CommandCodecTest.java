@@ -44,7 +44,7 @@ class CommandCodecTest {
     }
 
     @ParameterizedTest
-    @EnumSource
+    @EnumSource(names = "CLUSTER_VERSION", mode = EnumSource.Mode.EXCLUDE)
     void a_valid_command_is_accepted(CommandType type) {
         byte[] body = switch (type) {
             case PUT -> PUT.toByteArray();
@@ -56,7 +56,7 @@ class CommandCodecTest {
             case LEASE_RENEW -> new LeaseRenewals(new long[] {1}, 0).encode();
             case AUTH -> AuthChange.LOGIN.encode(new Login("", "user").encode());
             case MEMBER_CHANGE -> new MemberChange(MemberChange.Kind.ADD, Member.getDefaultInstance(), 1).encode();
-            case CLUSTER_VERSION -> "3.7".getBytes(StandardCharsets.US_ASCII);
+            case CLUSTER_VERSION -> throw new AssertionError("it is never forwarded");
         };
         assertThatCode(() -> CommandCodec.check(entry(type, body))).doesNotThrowAnyException();
     }
@@ -69,6 +69,7 @@ class CommandCodecTest {
 
     static Stream<Arguments> invalidCommands() {
         return Stream.of(
+                arguments(CommandType.CLUSTER_VERSION, "3.8".getBytes(StandardCharsets.US_ASCII)),
                 arguments(CommandType.PUT, new byte[0]),
                 arguments(CommandType.TXN, txn(RequestOp.getDefaultInstance())),
                 arguments(CommandType.TXN, txn(PUT_OP, PUT_OP)),

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.http;
 
-import dev.nightjar.server.node.StorageFault;
 import dev.nightjar.server.observe.Metrics;
 import dev.nightjar.wire.HttpExchange;
 import java.util.ArrayList;
@@ -41,7 +40,7 @@ final class CheckPages {
         Check local = new Check("serializable_read", _ -> source.serializableRead());
         Check quorum = new Check(LINEARIZABLE_READ, _ -> source.linearizableRead());
         Check voter = new Check("non_learner", _ -> source.learner() ? failed("not supported for learner") : PASSED);
-        Check running = new Check(STORAGE, _ -> checkStorage(StorageFault::stalled));
+        Check running = new Check(STORAGE, _ -> checkStorage(HealthSource.Fault::stalled));
         Check writable = new Check(STORAGE, _ -> checkStorage(_ -> true));
         this.pages = List.of(
                 new Page("livez", List.of(local, running)),
@@ -55,8 +54,8 @@ final class CheckPages {
                 .handle((_, _) -> source.alarms().contains("CORRUPT") ? "alarm activated: CORRUPT" : null);
     }
 
-    private CompletableFuture<@Nullable String> checkStorage(Predicate<StorageFault> fails) {
-        StorageFault fault = source.storageFault();
+    private CompletableFuture<@Nullable String> checkStorage(Predicate<HealthSource.Fault> fails) {
+        HealthSource.Fault fault = source.storageFault();
         return fault != null && fails.test(fault) ? failed(fault.reason()) : PASSED;
     }
 

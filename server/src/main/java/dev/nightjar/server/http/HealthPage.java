@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.http;
 
-import dev.nightjar.server.node.StorageFault;
 import dev.nightjar.server.observe.Metrics;
 import dev.nightjar.wire.HttpExchange;
 import java.util.List;
@@ -39,7 +38,7 @@ final class HealthPage {
                 .getFirst()
                 .equals("true");
         List<String> excluded = exchange.query().getOrDefault("exclude", List.of());
-        StorageFault fault = source.storageFault();
+        HealthSource.Fault fault = source.storageFault();
         if (fault != null || (!serializable && !source.leaderKnown())) {
             String reason = fault == null ? "RAFT NO LEADER" : "STORAGE ERROR:" + fault.reason();
             unhealthy(exchange, Objects.requireNonNullElse(alarm(excluded), reason));

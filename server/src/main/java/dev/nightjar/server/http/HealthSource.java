@@ -4,20 +4,22 @@
  */
 package dev.nightjar.server.http;
 
-import dev.nightjar.server.node.StorageFault;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** What the health paths need to know of the server behind them. Called on any thread; no method blocks. */
 public interface HealthSource {
+    /** @param stalled true if the member is blocked, false if its disk is full */
+    record Fault(String reason, boolean stalled) {}
+
 
     /** The kinds of alarm that are raised, as the API spells them: {@code NOSPACE}, {@code CORRUPT}. */
     Set<String> alarms();
 
     /** Why this member cannot write, or null if it can. */
     @Nullable
-    StorageFault storageFault();
+    Fault storageFault();
 
     /** Whether a leader is known. */
     boolean leaderKnown();

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.http;
 
-import dev.nightjar.server.node.StorageFault;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -45,7 +44,7 @@ final class FakeHealth implements HealthSource {
     }
 
     @Override
-    public @Nullable StorageFault storageFault() {
+    public @Nullable Fault storageFault() {
         return null;
     }
 

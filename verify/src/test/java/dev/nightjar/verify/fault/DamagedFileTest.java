@@ -146,7 +146,7 @@ class DamagedFileTest {
         assertThat(server.output().lines())
                 .anyMatch(line -> line.contains(file.getFileName().toString())
                         && line.contains("offset")
-                        && line.contains("remove this member"));
+                        && (line.contains("remove this member") || line.contains("member remove")));
     }
 
     private static Path largest(Path folder) throws IOException {

@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.integrity;
+package dev.nightjar.server;
 
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.observe.Metrics;
@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
  * Verifies the store's files in the background, so that corruption is found before a read needs the bytes. The store
  * itself reports a finding, through {@link MvccStore#corruption}. Runs on the maintenance thread.
  */
-public final class Scrubber {
+final class Scrubber {
     private static final Logger LOG = LoggerFactory.getLogger(Scrubber.class);
 
     private static final Duration FIRST_DELAY = Duration.ofSeconds(1);
@@ -38,7 +38,7 @@ public final class Scrubber {
     private boolean requested;
     private long passBytes;
 
-    public Scrubber(MvccStore store, ScheduledExecutorService thread, Metrics metrics, InstantSource clock) {
+    Scrubber(MvccStore store, ScheduledExecutorService thread, Metrics metrics, InstantSource clock) {
         this.store = store;
         this.thread = thread;
         this.metrics = metrics;
@@ -47,7 +47,7 @@ public final class Scrubber {
     }
 
     /** Schedules a pass soon and then one per interval; does nothing unless the interval is positive. */
-    public void start(Duration interval) {
+    void start(Duration interval) {
         enabled = interval.isPositive();
         if (enabled) {
             var _ = thread.scheduleWithFixedDelay(
@@ -56,7 +56,7 @@ public final class Scrubber {
     }
 
     /** Starts an extra pass, after the current one if there is one. Any thread. */
-    public void requestPass() {
+    void requestPass() {
         if (enabled) {
             schedule(
                     () -> {
