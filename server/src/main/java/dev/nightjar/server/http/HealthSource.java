@@ -13,7 +13,6 @@ public interface HealthSource {
     /** @param stalled true if the member is blocked, false if its disk is full */
     record Fault(String reason, boolean stalled) {}
 
-
     /** The kinds of alarm that are raised, as the API spells them: {@code NOSPACE}, {@code CORRUPT}. */
     Set<String> alarms();
 
