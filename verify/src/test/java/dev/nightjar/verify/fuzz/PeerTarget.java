@@ -222,6 +222,8 @@ final class PeerTarget implements FuzzTarget {
     @Override
     public void checkValidRequest() throws IOException {
         propose(entry(CommandType.PUT.number(), valid(PutRequest.getDescriptor())));
+        // The response says only that an entry is committed. That to a later one shows that it is applied.
+        propose(entry(CommandType.ALARM.number(), new byte[0]));
         byte[] hash = Template.text("GET /members/hashkv HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}");
         leader.sendAsPeer(hash).require("\"revision\":2");
         sendRaft(APPEND_ENTRIES, raft(AppendEntriesRequest.newBuilder()));
