@@ -26,7 +26,7 @@ import java.util.function.Predicate;
  * Writes that fill an entry by themselves have a queue of their own, which takes turns with the other one: what is
  * small does not wait behind all of them.
  *
- * <p>Any thread may submit; whoever finds the batcher idle forms the next entry. The queue is
+ * <p>Any thread may submit; the caller forms the next entry if the batcher is idle. The queue is
  * bounded: a write that finds it full is refused with {@link ApiError#TOO_MANY_REQUESTS}.
  */
 final class ProposalBatcher {

@@ -18,7 +18,7 @@ import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Raises the {@code NOSPACE} alarm before a client is told that space is exceeded. Thread-safe. */
+/** Raises the {@code NOSPACE} alarm before a write fails for lack of space. Thread-safe. */
 final class SpaceAlarm {
     private static final Logger LOG = LoggerFactory.getLogger(SpaceAlarm.class);
 

@@ -48,8 +48,8 @@ import org.slf4j.LoggerFactory;
  */
 @Tag("figures")
 @Timeout(value = 30, unit = TimeUnit.MINUTES)
-class DistanceFiguresTest {
-    private static final Logger LOG = LoggerFactory.getLogger(DistanceFiguresTest.class);
+class DistanceBenchmarkTest {
+    private static final Logger LOG = LoggerFactory.getLogger(DistanceBenchmarkTest.class);
     private static final int RTT_MILLIS = Integer.getInteger("nightjar.rtt.millis", 50);
     private static final long LINK_BYTES = Long.getLong("nightjar.link.megabytes", 1_000_000) * 1_000_000;
     private static final int SECONDS = Integer.getInteger("nightjar.seconds", 3);
