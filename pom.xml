@@ -22,6 +22,10 @@
     <module>consensus</module>
     <module>core</module>
     <module>server</module>
+    <module>launcher</module>
+    <module>testkit</module>
+    <module>embedded</module>
+    <module>junit</module>
     <module>ctl</module>
     <module>verify</module>
   </modules>
@@ -125,6 +129,21 @@
       <dependency>
         <groupId>dev.nightjar</groupId>
         <artifactId>nightjar-server</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-launcher</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-testkit</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-embedded</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -31,6 +31,21 @@
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-launcher</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-testkit</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-embedded</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-ctl</artifactId>
       <scope>test</scope>
     </dependency>

@@ -29,7 +29,7 @@ become() {
 
 become_server() {
   find_classes
-  set -- -cp "$classes/server.jar" dev.nightjar.server.main.Main "$@"
+  set -- -cp "$classes/server.jar" dev.nightjar.launcher.Main "$@"
   # A variable's words are options of the JVM, so they are meant to be split.
   # shellcheck disable=SC2086
   set -- ${NIGHTJAR_JAVA_OPTS:-} "$@"

@@ -14,7 +14,7 @@ import java.util.Map;
 
 /** What {@code /debug/vars} tells of the process and of the member's place in its log. Stateless. */
 final class NodeVariables {
-    private static final String PROGRAM = "dev.nightjar.server.main.";
+    private static final String PROGRAM = "dev.nightjar.launcher.";
 
     private NodeVariables() {}
 

@@ -12,7 +12,7 @@ import java.util.function.BiFunction;
 import java.util.function.Supplier;
 
 /**
- * Where a server touches the world, so that somebody can stand in between: see {@code server.testing}.
+ * Where a server touches the world, so that somebody can stand in between: see {@code testkit}.
  *
  * @param loops makes the event loops, which the server closes in the end
  * @param network is given the member's id and its way to the others, and returns the way that it is to take

@@ -49,7 +49,7 @@ final class HttpPortsTest {
     @Test
     void the_port_for_monitoring_serves_metrics_and_health_and_nothing_else() throws Exception {
         ServerConfig config = config("listen-metrics-urls", ANY, "host-whitelist", "nobody.example");
-        try (Nightjar server = Nightjar.start(config);
+        try (NightjarServer server = NightjarServer.start(config);
                 HttpClient client = HttpClient.newHttpClient()) {
             ServerUrl monitoring = server.metricsUrls().getFirst();
             assertThat(get(client, monitoring, "/health").body()).isEqualTo("{\"health\":\"true\",\"reason\":\"\"}");
@@ -66,7 +66,7 @@ final class HttpPortsTest {
 
     @Test
     void http_may_have_a_port_of_its_own() throws Exception {
-        try (Nightjar server = Nightjar.start(config("listen-client-http-urls", ANY));
+        try (NightjarServer server = NightjarServer.start(config("listen-client-http-urls", ANY));
                 HttpClient client = HttpClient.newHttpClient()) {
             ServerUrl http = server.httpUrls().getFirst();
             assertThat(get(client, http, "/health").statusCode()).isEqualTo(200);
@@ -99,7 +99,7 @@ final class HttpPortsTest {
                         + " provided for metrics secure url",
             })
     void urls_that_cannot_be_served_are_refused_before_anything_starts(String flag, String url, String error) {
-        assertThatThrownBy(() -> Nightjar.start(config("listen-client-urls", "http://127.0.0.1:4711", flag, url)))
+        assertThatThrownBy(() -> NightjarServer.start(config("listen-client-urls", "http://127.0.0.1:4711", flag, url)))
                 .isInstanceOf(StartFailure.class)
                 .hasMessage(error);
         assertThat(directory.resolve("data")).doesNotExist();

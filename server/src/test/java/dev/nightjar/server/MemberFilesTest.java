@@ -48,7 +48,7 @@ final class MemberFilesTest {
         copy = directory.resolve("copy");
     }
 
-    private static Nightjar start(Path dataDir, @Nullable Path walDir) throws Exception {
+    private static NightjarServer start(Path dataDir, @Nullable Path walDir) throws Exception {
         Map<String, String> flags = new HashMap<>(Map.of(
                 "data-dir", dataDir.toString(),
                 "listen-peer-urls", "http://127.0.0.1:0",
@@ -57,12 +57,12 @@ final class MemberFilesTest {
         if (walDir != null) {
             flags.put("wal-dir", walDir.toString());
         }
-        return Nightjar.start(ServerConfig.of(flags));
+        return NightjarServer.start(ServerConfig.of(flags));
     }
 
     /** Starts a server, puts a key and stops it. Returns the number of puts that its data contains. */
     private static long put(Path dataDir, @Nullable Path walDir) throws Exception {
-        try (Nightjar server = start(dataDir, walDir)) {
+        try (NightjarServer server = start(dataDir, walDir)) {
             ManagedChannel channel = NettyChannelBuilder.forAddress(
                             server.clientAddresses().getFirst())
                     .usePlaintext()
@@ -158,7 +158,7 @@ final class MemberFilesTest {
         copy(data, copy);
         copy(wal, directory.resolve("log-copy"));
 
-        try (Nightjar _ = start(data, wal)) {
+        try (NightjarServer _ = start(data, wal)) {
             assertRefused(copy, wal, wal.toString(), "is used by another process");
             assertThat(put(copy, directory.resolve("log-copy"))).isEqualTo(2);
         }

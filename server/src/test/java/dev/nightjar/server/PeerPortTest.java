@@ -83,7 +83,7 @@ final class PeerPortTest {
                 "listen-peer-urls", "http://127.0.0.1:0",
                 "listen-client-urls", "http://127.0.0.1:0",
                 "advertise-client-urls", "http://127.0.0.1:1"));
-        try (Nightjar server = Nightjar.start(config);
+        try (NightjarServer server = NightjarServer.start(config);
                 HttpClient client = HttpClient.newHttpClient()) {
             int port = server.peerUrls().getFirst().port();
             List<Socket> strangers = strangers(port);

@@ -60,7 +60,7 @@ final class SecureClusterTest {
     Path directory;
 
     private final List<Metrics> metrics = new ArrayList<>();
-    private final List<Nightjar> servers = new ArrayList<>();
+    private final List<NightjarServer> servers = new ArrayList<>();
     private X509Bundle authority;
 
     SecureClusterTest() throws Exception {
@@ -107,7 +107,7 @@ final class SecureClusterTest {
     @BeforeEach
     void start() throws Exception {
         List<String> urls = freeUrls();
-        List<CompletableFuture<Nightjar>> starts = new ArrayList<>();
+        List<CompletableFuture<NightjarServer>> starts = new ArrayList<>();
         try (ExecutorService threads = Executors.newFixedThreadPool(MEMBERS)) {
             for (int i = 0; i < MEMBERS; i++) {
                 ServerConfig config = config(i, urls);
@@ -116,14 +116,14 @@ final class SecureClusterTest {
                 starts.add(CompletableFuture.supplyAsync(
                         () -> {
                             try {
-                                return Nightjar.start(config, shown);
+                                return NightjarServer.start(config, shown);
                             } catch (StartFailure e) {
                                 throw new AssertionError(e);
                             }
                         },
                         threads));
             }
-            for (CompletableFuture<Nightjar> started : starts) {
+            for (CompletableFuture<NightjarServer> started : starts) {
                 servers.add(started.get(100, TimeUnit.SECONDS));
             }
         }
@@ -131,10 +131,10 @@ final class SecureClusterTest {
 
     @AfterEach
     void stop() {
-        servers.forEach(Nightjar::close);
+        servers.forEach(NightjarServer::close);
     }
 
-    private static <T> T with(Nightjar server, Function<KVGrpc.KVBlockingStub, T> call) {
+    private static <T> T with(NightjarServer server, Function<KVGrpc.KVBlockingStub, T> call) {
         ManagedChannel channel = NettyChannelBuilder.forAddress(
                         server.clientAddresses().getFirst())
                 .usePlaintext()
@@ -146,7 +146,7 @@ final class SecureClusterTest {
         }
     }
 
-    private int ask(Nightjar server, @Nullable X509Bundle certificate, HttpRequest.Builder request, String path)
+    private int ask(NightjarServer server, @Nullable X509Bundle certificate, HttpRequest.Builder request, String path)
             throws Exception {
         try (HttpClient client = HttpClient.newBuilder()
                 .sslContext(Certificates.context(authority.getCertificate(), certificate))
@@ -157,7 +157,7 @@ final class SecureClusterTest {
         }
     }
 
-    private void assertRefused(Nightjar server, @Nullable X509Bundle certificate, String path) {
+    private void assertRefused(NightjarServer server, @Nullable X509Bundle certificate, String path) {
         HttpRequest.Builder request = HttpRequest.newBuilder().POST(HttpRequest.BodyPublishers.ofString("x"));
         assertThatThrownBy(() -> ask(server, certificate, request, path)).isInstanceOf(IOException.class);
     }
@@ -173,7 +173,7 @@ final class SecureClusterTest {
                                         RangeRequest.newBuilder().setKey(KEY).build()))
                         .getCount())
                 .isEqualTo(1);
-        Nightjar server = servers.getFirst();
+        NightjarServer server = servers.getFirst();
         assertThat(ask(server, Certificates.server(authority), HttpRequest.newBuilder(), "/members"))
                 .isEqualTo(200);
         List<String> paths = new ArrayList<>(List.of("/version", "/members", "/nowhere"));
@@ -199,7 +199,7 @@ final class SecureClusterTest {
             String self = servers.get(i).memberId();
             String text = metrics.get(i).text();
             assertThat(text).contains("etcd_network_known_peers{Local=\"" + self + "\",Remote=\"" + self + "\"} 1");
-            for (Nightjar server : servers) {
+            for (NightjarServer server : servers) {
                 String other = server.memberId();
                 if (!other.equals(self)) {
                     // Two that follow may have had nothing to say to each other yet.

@@ -92,7 +92,7 @@ final class SecurePortsTest {
         flags.put("listen-client-urls", "http://127.0.0.1:0,https://127.0.0.1:0");
         flags.put("listen-peer-urls", "https://127.0.0.1:0");
         SSLContext context = Certificates.context(authority.getCertificate(), null);
-        try (Nightjar server = Nightjar.start(ServerConfig.of(flags))) {
+        try (NightjarServer server = NightjarServer.start(ServerConfig.of(flags))) {
             List<ServerUrl> urls = server.clientUrls();
             assertThat(urls)
                     .hasSize(2)
@@ -120,7 +120,7 @@ final class SecurePortsTest {
         Path made = directory.resolve("data", "fixtures", "client", "cert.pem");
         String first = "";
         for (int start = 0; start < 2; start++) {
-            try (Nightjar server = Nightjar.start(ServerConfig.of(flags))) {
+            try (NightjarServer server = NightjarServer.start(ServerConfig.of(flags))) {
                 put(NettyChannelBuilder.forAddress(server.clientAddresses().getFirst())
                         .sslContext(GrpcSslContexts.forClient()
                                 .trustManager(made.toFile())
@@ -141,7 +141,7 @@ final class SecurePortsTest {
         Path file = directory.resolve("socket");
         flags.put("listen-client-urls", "unixs://" + file);
         EventLoopGroup loops = new MultiThreadIoEventLoopGroup(1, EpollIoHandler.newFactory());
-        try (Nightjar _ = Nightjar.start(ServerConfig.of(flags))) {
+        try (NightjarServer _ = NightjarServer.start(ServerConfig.of(flags))) {
             put(NettyChannelBuilder.forAddress(new DomainSocketAddress(file.toString()))
                     .channelType(EpollDomainSocketChannel.class)
                     .eventLoopGroup(loops)

@@ -61,14 +61,14 @@ final class StartSettingsTest {
         logger.setLevel(null);
     }
 
-    private Nightjar start(Map<String, String> flags) throws Exception {
+    private NightjarServer start(Map<String, String> flags) throws Exception {
         Map<String, String> all = new HashMap<>(Map.of(
                 "data-dir", directory.resolve("data").toString(),
                 "listen-peer-urls", "http://127.0.0.1:0",
                 "listen-client-urls", "http://127.0.0.1:0",
                 "advertise-client-urls", "http://127.0.0.1:0"));
         all.putAll(flags);
-        return Nightjar.start(ServerConfig.of(all));
+        return NightjarServer.start(ServerConfig.of(all));
     }
 
     private void awaitMessage(String message) throws InterruptedException {
@@ -81,7 +81,7 @@ final class StartSettingsTest {
 
     @Test
     void a_member_is_defragmented_at_the_start_if_that_frees_enough() throws Exception {
-        try (Nightjar server = start(Map.of())) {
+        try (NightjarServer server = start(Map.of())) {
             ManagedChannel channel = NettyChannelBuilder.forAddress(
                             server.clientAddresses().getFirst())
                     .usePlaintext()
@@ -103,17 +103,17 @@ final class StartSettingsTest {
             channel.shutdownNow();
         }
 
-        try (Nightjar _ = start(Map.of("bootstrap-defrag-threshold-megabytes", "1000"))) {
+        try (NightjarServer _ = start(Map.of("bootstrap-defrag-threshold-megabytes", "1000"))) {
             awaitMessage("Skipping defragmentation");
         }
-        try (Nightjar _ = start(Map.of("bootstrap-defrag-threshold-megabytes", "1"))) {
+        try (NightjarServer _ = start(Map.of("bootstrap-defrag-threshold-megabytes", "1"))) {
             awaitMessage("finished defragmenting directory");
         }
     }
 
     @Test
     void servers_share_a_port_if_both_say_so() throws Exception {
-        try (Nightjar first = start(Map.of("socket-reuse-port", "true"))) {
+        try (NightjarServer first = start(Map.of("socket-reuse-port", "true"))) {
             String url = "http://127.0.0.1:"
                     + ((InetSocketAddress) first.clientAddresses().getFirst()).getPort();
             Map<String, String> same = new HashMap<>(Map.of(
@@ -123,7 +123,7 @@ final class StartSettingsTest {
             assertThatThrownBy(() -> start(same)).hasMessageContaining("address already in use");
 
             same.put("socket-reuse-port", "true");
-            try (Nightjar second = start(same)) {
+            try (NightjarServer second = start(same)) {
                 assertThat(second.clientAddresses()).isEqualTo(first.clientAddresses());
             }
         }

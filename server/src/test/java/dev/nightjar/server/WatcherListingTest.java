@@ -42,16 +42,16 @@ final class WatcherListingTest {
     @TempDir
     Path directory;
 
-    private Nightjar start(Map<String, String> flags) throws Exception {
+    private NightjarServer start(Map<String, String> flags) throws Exception {
         Map<String, String> all = new HashMap<>(flags);
         all.put("data-dir", directory.resolve("data").toString());
         all.put("listen-client-urls", "http://127.0.0.1:0");
         all.put("advertise-client-urls", "http://127.0.0.1:0");
         all.put("listen-peer-urls", "http://127.0.0.1:0");
-        return Nightjar.start(ServerConfig.of(all));
+        return NightjarServer.start(ServerConfig.of(all));
     }
 
-    private static HttpResponse<String> get(Nightjar server, String path) throws Exception {
+    private static HttpResponse<String> get(NightjarServer server, String path) throws Exception {
         URI target = URI.create(server.clientUrls().getFirst() + path);
         try (HttpClient client = HttpClient.newHttpClient()) {
             HttpRequest request = HttpRequest.newBuilder(target)
@@ -61,7 +61,7 @@ final class WatcherListingTest {
         }
     }
 
-    private static ManagedChannel connect(Nightjar server) {
+    private static ManagedChannel connect(NightjarServer server) {
         return NettyChannelBuilder.forAddress(server.clientAddresses().getFirst())
                 .usePlaintext()
                 .build();
@@ -87,7 +87,7 @@ final class WatcherListingTest {
 
     @Test
     void a_watcher_is_listed_with_its_range_client_and_options() throws Exception {
-        try (Nightjar server = start(Map.of("enable-pprof", "true"))) {
+        try (NightjarServer server = start(Map.of("enable-pprof", "true"))) {
             ManagedChannel channel = connect(server);
             try {
                 BlockingQueue<WatchResponse> answers = new LinkedBlockingQueue<>();
@@ -123,10 +123,10 @@ final class WatcherListingTest {
 
     @Test
     void the_page_is_there_for_who_asked_for_it_only() throws Exception {
-        try (Nightjar server = start(Map.of())) {
+        try (NightjarServer server = start(Map.of())) {
             assertThat(get(server, "/debug/watchers").statusCode()).isEqualTo(404);
         }
-        try (Nightjar server = start(Map.of("log-level", "debug"))) {
+        try (NightjarServer server = start(Map.of("log-level", "debug"))) {
             assertThat(get(server, "/debug/watchers").statusCode()).isEqualTo(200);
         }
     }
@@ -139,7 +139,7 @@ final class WatcherListingTest {
                 .setRequestMarshaller(new Bytes())
                 .setResponseMarshaller(new Bytes())
                 .build();
-        try (Nightjar server = start(Map.of())) {
+        try (NightjarServer server = start(Map.of())) {
             ManagedChannel channel = connect(server);
             try {
                 CompletableFuture<Status> end = new CompletableFuture<>();

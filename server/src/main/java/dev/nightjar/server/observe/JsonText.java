@@ -47,7 +47,7 @@ public final class JsonText {
     }
 
     /** What a field called error shows of an exception. */
-    static String describe(Throwable failure) {
+    public static String describe(Throwable failure) {
         String message = failure.getMessage();
         return message == null || message.isEmpty() ? failure.getClass().getName() : message;
     }

@@ -6,7 +6,7 @@ package dev.nightjar.verify.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.server.testing.LocalCluster;
+import dev.nightjar.testkit.LocalCluster;
 import io.etcd.jetcd.ByteSequence;
 import io.etcd.jetcd.Client;
 import io.etcd.jetcd.KV;

@@ -5,9 +5,9 @@
 package dev.nightjar.verify.driver;
 
 import dev.nightjar.server.StartFailure;
-import dev.nightjar.server.testing.ClusterSettings;
-import dev.nightjar.server.testing.LocalCluster;
-import dev.nightjar.server.testing.LocalMember;
+import dev.nightjar.testkit.ClusterSettings;
+import dev.nightjar.testkit.LocalCluster;
+import dev.nightjar.testkit.LocalMember;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.OptionalLong;

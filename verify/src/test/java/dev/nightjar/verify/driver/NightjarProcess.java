@@ -33,7 +33,7 @@ public final class NightjarProcess extends ServerUnderTest {
 
     private static final long IDLE_COMPILERS_KIB = 2 << 10;
 
-    private static final String MAIN_CLASS = "dev.nightjar.server.main.Main";
+    private static final String MAIN_CLASS = "dev.nightjar.launcher.Main";
 
     /** The one that the script has not: it tells what the compilers hold. */
     private static final String MEMORY_TRACKING = "-XX:NativeMemoryTracking=summary";

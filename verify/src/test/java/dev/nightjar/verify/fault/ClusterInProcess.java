@@ -6,9 +6,9 @@ package dev.nightjar.verify.fault;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.server.StartFailure;
-import dev.nightjar.server.testing.ClusterSettings.Place;
-import dev.nightjar.server.testing.LocalCluster;
-import dev.nightjar.server.testing.LocalMember;
+import dev.nightjar.testkit.ClusterSettings.Place;
+import dev.nightjar.testkit.LocalCluster;
+import dev.nightjar.testkit.LocalMember;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import io.grpc.Status;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.verify.fault;
 
-import dev.nightjar.server.testing.ClusterSettings;
-import dev.nightjar.server.testing.LocalCluster;
+import dev.nightjar.testkit.ClusterSettings;
+import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.driver.Seeds;
 import java.util.concurrent.TimeUnit;

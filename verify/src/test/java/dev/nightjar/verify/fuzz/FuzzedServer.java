@@ -7,7 +7,7 @@ package dev.nightjar.verify.fuzz;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.server.Nightjar;
+import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.Surroundings;
 import dev.nightjar.server.config.ConfigException;
@@ -55,7 +55,7 @@ final class FuzzedServer {
     private long transferredBytes;
 
     /** @param hasPeers set when the server has tried to reach another member */
-    private record Instance(Nightjar server, Path directory, Identity identity, AtomicBoolean hasPeers) {}
+    private record Instance(NightjarServer server, Path directory, Identity identity, AtomicBoolean hasPeers) {}
 
     /** @param start the first bytes, one character each */
     record Response(long bytes, String start) {
@@ -94,7 +94,7 @@ final class FuzzedServer {
         var hasPeers = new AtomicBoolean();
         var surroundings = new Surroundings(
                 () -> EventLoops.create(1), (_, network) -> new InboundOnly(network, hasPeers), MemberDisk.REAL);
-        Nightjar server = Nightjar.start(config, new Metrics(), surroundings);
+        NightjarServer server = NightjarServer.start(config, new Metrics(), surroundings);
         instance = new Instance(server, directory, Identity.read(directory), hasPeers);
         connections = 0;
         transferredBytes = 0;

@@ -24,7 +24,7 @@ class GuaranteesPageTest {
     @Test
     void every_cited_test_exists() throws IOException {
         List<Path> sources = new ArrayList<>();
-        for (String module : List.of("consensus", "core", "server", "verify")) {
+        for (String module : List.of("consensus", "core", "server", "testkit", "verify")) {
             try (Stream<Path> files = Files.walk(ROOT.resolve(module).resolve("src/test/java"))) {
                 files.forEach(sources::add);
             }

@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Who may depend on whom: between the modules, on libraries, and between the packages of a module. */
 class LayeringTest {
     private static final String ROOT = "dev.nightjar.";
-    private static final List<String> MODULES = List.of("api", "wire", "consensus", "core", "server", "ctl");
+    private static final List<String> MODULES = List.of("api", "wire", "consensus", "core", "server", "launcher", "testkit", "ctl");
 
     private static final JavaClasses ALL = new ClassFileImporter()
             .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
@@ -51,12 +51,14 @@ class LayeringTest {
 
     @ParameterizedTest
     @CsvSource({
-        "api, wire consensus core server ctl",
-        "wire, api consensus core server ctl",
-        "consensus, api wire core server ctl",
-        "core, wire consensus server ctl",
-        "server, ctl",
-        "ctl, wire consensus core server"
+        "api, wire consensus core server launcher testkit ctl",
+        "wire, api consensus core server launcher testkit ctl",
+        "consensus, api wire core server launcher testkit ctl",
+        "core, wire consensus server launcher testkit ctl",
+        "server, launcher testkit ctl",
+        "launcher, testkit ctl",
+        "testkit, launcher ctl",
+        "ctl, wire consensus core server launcher testkit"
     })
     void a_module_does_not_see(String module, String others) {
         String[] forbidden = Arrays.stream(others.split(" "))
@@ -125,7 +127,6 @@ class LayeringTest {
         "server, server.bootstrap, server.config server.http server.node server.security",
         "server, server.rpc, server.node server.config server.security",
         "server, server.trace, server.config server.rpc",
-        "server, server.testing, server server.config server.node server.observe server.peer",
         "ctl, ctl.client, ''",
         "ctl, ctl.print, ctl.client",
         "ctl, ctl.command, ctl.client ctl.print",
@@ -171,7 +172,7 @@ class LayeringTest {
     void protobuf_is_parsed_only_by_the_bounded_parsers() {
         noClasses()
                 .that()
-                .resideInAnyPackage("dev.nightjar.core..", "dev.nightjar.server..", "dev.nightjar.consensus..")
+                .resideInAnyPackage("dev.nightjar.core..", "dev.nightjar.server..", "dev.nightjar.launcher..", "dev.nightjar.consensus..")
                 .and()
                 .haveNameNotMatching(".*\\.(ProtoParser|PeerMessages)")
                 .should()

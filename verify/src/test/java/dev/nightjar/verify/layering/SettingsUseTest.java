@@ -22,7 +22,7 @@ class SettingsUseTest {
     private static final String CONFIG = "dev.nightjar.server.config.";
 
     /** Shows all of them, which is no use of them. */
-    private static final String START_LINE = "dev.nightjar.server.main.StartLine";
+    private static final String START_LINE = "dev.nightjar.launcher.StartLine";
 
     /** What only the log shows; the help of their flags says that they have no effect. */
     private static final Set<String> SHOWN_ONLY = Set.of(
@@ -37,7 +37,7 @@ class SettingsUseTest {
     void every_setting_has_a_user_or_is_known_to_have_no_effect() {
         Set<String> unused = new ClassFileImporter()
                         .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
-                        .importPackages("dev.nightjar.server")
+                        .importPackages("dev.nightjar.server", "dev.nightjar.launcher")
                         .stream()
                         .filter(type -> type.isRecord()
                                 && type.getName()

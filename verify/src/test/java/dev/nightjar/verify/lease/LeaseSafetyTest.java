@@ -12,7 +12,7 @@ import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.PutResponse;
 import dev.nightjar.server.StartFailure;
-import dev.nightjar.server.testing.LocalCluster;
+import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.RenewalCall;
 import java.net.URI;

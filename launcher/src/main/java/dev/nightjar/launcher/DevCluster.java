@@ -1,0 +1,119 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.launcher;
+
+import dev.nightjar.server.NightjarServer;
+import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.ServerConfig;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorCompletionService;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/** The members of one cluster, all in this process and on the loopback interface. Not thread-safe. */
+final class DevCluster implements AutoCloseable {
+    /** The ports of one member. */
+    record Ports(int client, int peer) {}
+
+    private final List<ServerConfig> configs;
+    private final Map<Integer, NightjarServer> members = new ConcurrentHashMap<>();
+
+    private DevCluster(List<ServerConfig> configs) {
+        this.configs = configs;
+    }
+
+    /**
+     * Starts the members and waits until all of them serve.
+     *
+     * @throws StartFailure if one cannot start; none runs then
+     */
+    static DevCluster start(Path directory, List<Ports> ports) throws StartFailure {
+        String initialCluster = IntStream.range(0, ports.size())
+                .mapToObj(i -> "m" + i + "=" + url(ports.get(i).peer()))
+                .collect(Collectors.joining(","));
+        List<ServerConfig> configs = new ArrayList<>();
+        for (int i = 0; i < ports.size(); i++) {
+            configs.add(config(directory, "m" + i, ports.get(i), initialCluster));
+        }
+        DevCluster cluster = new DevCluster(configs);
+        try {
+            cluster.startAll();
+            return cluster;
+        } catch (StartFailure e) {
+            cluster.close();
+            throw e;
+        }
+    }
+
+    private static ServerConfig config(Path directory, String name, Ports ports, String initialCluster)
+            throws StartFailure {
+        try {
+            return ServerConfig.of(Map.of(
+                    "name", name,
+                    "data-dir", directory.resolve(name).toString(),
+                    "listen-client-urls", url(ports.client()),
+                    "advertise-client-urls", url(ports.client()),
+                    "listen-peer-urls", url(ports.peer()),
+                    "initial-advertise-peer-urls", url(ports.peer()),
+                    "initial-cluster", initialCluster));
+        } catch (ConfigException e) {
+            throw new StartFailure(e.getMessage(), e);
+        }
+    }
+
+    private static String url(int port) {
+        return "http://127.0.0.1:" + port;
+    }
+
+    /** Starts the members concurrently, because each waits for a quorum. */
+    private void startAll() throws StartFailure {
+        ExecutorService threads = Executors.newCachedThreadPool();
+        try {
+            var starts = new ExecutorCompletionService<Integer>(threads);
+            for (int i = 0; i < configs.size(); i++) {
+                int number = i;
+                var _ = starts.submit(() -> {
+                    members.put(number, NightjarServer.start(configs.get(number)));
+                    return number;
+                });
+            }
+            for (int i = 0; i < configs.size(); i++) {
+                var _ = starts.take().get();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new StartFailure("interrupted while the members start", e);
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof StartFailure failure
+                    ? failure
+                    : new StartFailure(String.valueOf(e.getCause()), e);
+        } finally {
+            threads.shutdownNow(); // interrupts members that wait for a failed one
+            threads.close();
+        }
+    }
+
+    /** Stops the leader, or the first member during an election, and starts it again. */
+    void restartLeader() throws StartFailure {
+        Map.Entry<Integer, NightjarServer> leader = members.entrySet().stream()
+                .max(Map.Entry.comparingByValue((a, b) -> Long.compare(a.leadingTerm(), b.leadingTerm())))
+                .orElseThrow();
+        leader.getValue().close();
+        members.put(leader.getKey(), NightjarServer.start(configs.get(leader.getKey())));
+    }
+
+    @Override
+    public void close() {
+        members.values().parallelStream().forEach(NightjarServer::close);
+    }
+}

@@ -1,0 +1,253 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.launcher;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.node.MemberLostException;
+import dev.nightjar.server.node.MemberRemovedException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+
+class ServerProcessTest {
+    @RegisterExtension
+    final LogLines lines = LogLines.of(ServerProcess.class);
+
+    @TempDir
+    Path directory;
+
+    private final List<String> story = new ArrayList<>();
+    private Consumer<Throwable> failure = cause -> {};
+
+    @Test
+    void a_start_is_told_in_etcds_order() throws ConfigException {
+        assertThat(process(Map.of(), this::serve).start(List.of("--name=a"))).isTrue();
+
+        assertThat(lines.messages())
+                .containsExactly(
+                        "Running: ",
+                        "Initialize and start etcd server",
+                        "configuring peer listeners",
+                        "configuring client listeners",
+                        "starting an etcd server",
+                        "now serving peer/client/metrics",
+                        "serving peer traffic",
+                        "ready to serve client requests",
+                        "serving client traffic insecurely; this is strongly discouraged!");
+        assertThat(fields("Running: ")).containsEntry("args", List.of("nightjar", "--name=a"));
+        assertThat(fields("starting an etcd server"))
+                .containsEntry("etcd-version", "3.7.3")
+                .containsEntry("name", "default")
+                .containsEntry("snapshot-count", 10_000L)
+                .containsEntry("initial-cluster", "default=http://localhost:2380");
+        assertThat(fields("serving peer traffic")).containsEntry("address", "127.0.0.1:4712");
+        assertThat(fields("serving client traffic insecurely; this is strongly discouraged!"))
+                .containsEntry("traffic", "grpc+http")
+                .containsEntry("address", "127.0.0.1:4711");
+    }
+
+    @Test
+    void the_settings_are_told_in_the_forms_that_tools_read() throws ConfigException {
+        process(Map.of("snapshot-catchup-entries", "1000"), this::serve).start(List.of());
+
+        assertThat(fields("starting an etcd server"))
+                .containsEntry("snapshot-catchup-entries", 1000L)
+                .containsEntry("v2-deprecation", "write-only")
+                .containsEntry("quota-backend-bytes", 2_147_483_648L)
+                .containsEntry("cors", List.of("*"))
+                .containsEntry("discovery-token", "")
+                .containsKeys(
+                        "max-wals",
+                        "max-snapshots",
+                        "listen-metrics-urls",
+                        "host-whitelist",
+                        "pre-vote",
+                        "initial-corrupt-check",
+                        "corrupt-check-time-interval",
+                        "compact-check-time-interval",
+                        "auto-compaction-interval",
+                        "downgrade-check-interval",
+                        "max-learners");
+    }
+
+    @Test
+    void a_directory_with_a_log_is_told_as_such() throws ConfigException, IOException {
+        Files.writeString(directory.resolve("format"), "");
+
+        assertThat(process(Map.of(), this::serve).start(List.of())).isTrue();
+
+        assertThat(lines.messages()).contains("server has already been initialized");
+    }
+
+    @Test
+    void a_stop_closes_the_server_and_ends_as_by_the_signal() throws ConfigException {
+        ServerProcess process = process(Map.of(), this::serve);
+        process.start(List.of());
+
+        process.stop(Signals.Stop.TERM);
+        process.stop(Signals.Stop.INT);
+
+        assertThat(story).containsExactly("started", "closed", "exit 143");
+        assertThat(lines.messages())
+                .endsWith("received signal; shutting down", "closing etcd server", "closed etcd server");
+        assertThat(fields("received signal; shutting down")).containsEntry("signal", "terminated");
+    }
+
+    @Test
+    void a_server_that_cannot_go_on_ends_the_process_with_the_reason_in_the_log() throws ConfigException {
+        process(Map.of(), this::serve).start(List.of());
+
+        failure.accept(new IOException("no space left on device"));
+
+        assertThat(story).containsExactly("started", "exit 1");
+        assertThat(lines.messages()).endsWith("the server failed");
+    }
+
+    @Test
+    void a_member_that_was_removed_says_so_and_ends_without_an_error() throws ConfigException {
+        process(Map.of(), this::serve).start(List.of());
+
+        failure.accept(new MemberRemovedException());
+
+        assertThat(story).containsExactly("started", "exit 0");
+        assertThat(lines.messages()).endsWith("server error", "data-dir used by this member must be removed");
+        assertThat(fields("server error"))
+                .containsEntry("error", "the member has been permanently removed from the cluster");
+    }
+
+    @Test
+    void an_interrupt_has_its_own_code_and_name() throws ConfigException {
+        ServerProcess process = process(Map.of(), this::serve);
+        process.start(List.of());
+
+        process.stop(Signals.Stop.INT);
+
+        assertThat(story).contains("exit 130");
+        assertThat(fields("received signal; shutting down")).containsEntry("signal", "interrupt");
+    }
+
+    @Test
+    void a_stop_during_a_slow_start_does_not_wait_for_it() throws ConfigException {
+        List<ServerProcess> self = new ArrayList<>();
+        ServerProcess process = process(Map.of(), (_, _) -> {
+            self.getFirst().stop(Signals.Stop.TERM);
+            return new Served();
+        });
+        self.add(process);
+
+        process.start(List.of());
+
+        assertThat(story).containsExactly("exit 143");
+    }
+
+    @Test
+    void a_server_that_cannot_start_is_fatal() throws ConfigException {
+        ServerProcess process = process(Map.of(), (_, _) -> {
+            throw new IOException("listen tcp 127.0.0.1:2379: bind: address already in use");
+        });
+
+        assertThat(process.start(List.of())).isFalse();
+
+        assertThat(lines.messages()).endsWith("closing etcd server", "closed etcd server", "the server cannot start");
+        ILoggingEvent last = lines.events().getLast();
+        assertThat(last.getMessage()).isEqualTo("the server cannot start");
+        assertThat(last.getLevel()).isEqualTo(Level.ERROR);
+        assertThat(last.getMarkerList()).hasToString("[fatal]");
+        assertThat(last.getThrowableProxy().getMessage()).endsWith("address already in use");
+    }
+
+    @Test
+    void a_member_list_that_does_not_fit_ends_with_hints() throws ConfigException {
+        String error = "--initial-cluster has default=http://h:1 but missing from"
+                + " --initial-advertise-peer-urls=http://localhost:2380";
+        ServerProcess process = process(Map.of(), (_, _) -> {
+            throw new StartFailure(error);
+        });
+
+        assertThat(process.start(List.of())).isFalse();
+
+        assertThat(lines.messages())
+                .endsWith(
+                        "failed to start",
+                        "forgot to set --initial-cluster?",
+                        "forgot to set" + " --initial-advertise-peer-urls?");
+        assertThat(fields("failed to start")).containsEntry("error", error);
+    }
+
+    @Test
+    void lost_data_is_a_fatal_error_without_hints_about_flags() throws ConfigException {
+        String error = MemberLostException.withInstructions("the log is missing");
+        ServerProcess process = process(Map.of(), (_, _) -> {
+            throw new StartFailure(error);
+        });
+
+        assertThat(process.start(List.of())).isFalse();
+
+        assertThat(lines.messages()).endsWith("the server cannot start");
+        assertThat(fields("the server cannot start")).containsEntry("error", error);
+    }
+
+    private Launcher.Running serve(ServerConfig config, dev.nightjar.server.observe.Metrics metrics) {
+        story.add("started");
+        return new Served();
+    }
+
+    private ServerProcess process(Map<String, String> flags, Launcher launcher) throws ConfigException {
+        Map<String, String> all = new HashMap<>(flags);
+        all.put("data-dir", directory.toString());
+        return new ServerProcess(launcher, ServerConfig.of(all), code -> story.add("exit " + code));
+    }
+
+    private Map<String, Object> fields(String message) {
+        Map<String, Object> fields = new HashMap<>();
+        lines.events().stream()
+                .filter(line -> line.getMessage().equals(message))
+                .forEach(line -> line.getKeyValuePairs().forEach(pair -> fields.put(pair.key, pair.value)));
+        return fields;
+    }
+
+    /** A server that only says that it was closed. */
+    private final class Served implements Launcher.Running {
+        @Override
+        public String memberId() {
+            return "8e9e05c52164694d";
+        }
+
+        @Override
+        public List<ServerUrl> clientUrls() {
+            return List.of(new ServerUrl(ServerUrl.Scheme.HTTP, "127.0.0.1", 4711, ""));
+        }
+
+        @Override
+        public List<ServerUrl> peerUrls() {
+            return List.of(new ServerUrl(ServerUrl.Scheme.HTTP, "127.0.0.1", 4712, ""));
+        }
+
+        @Override
+        public void onFailure(Consumer<Throwable> then) {
+            failure = then;
+        }
+
+        @Override
+        public void close() {
+            story.add("closed");
+        }
+    }
+}

@@ -1,0 +1,66 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.launcher;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import io.netty.channel.epoll.Epoll;
+import io.netty.channel.unix.DomainSocketAddress;
+import io.netty.channel.unix.Socket;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ServiceManagerTest {
+    @TempDir
+    Path directory;
+
+    @BeforeEach
+    void needsLinux() {
+        assumeThat(Epoll.isAvailable()).isTrue();
+    }
+
+    @Test
+    void a_state_goes_to_the_socket_with_the_given_name() throws Exception {
+        String name = directory.resolve("notify").toString();
+
+        assertThat(told(name, name)).isEqualTo("READY=1");
+    }
+
+    @Test
+    void an_at_sign_stands_for_a_name_without_a_file() throws Exception {
+        String name = directory.toString(); // as good as any, and nobody else's
+
+        assertThat(told("\0" + name, "@" + name)).isEqualTo("READY=1");
+    }
+
+    @Test
+    void nobody_has_to_listen() {
+        new ServiceManager(Map.of()).tell(ServiceManager.READY);
+        new ServiceManager(Map.of("NOTIFY_SOCKET", directory.resolve("nobody").toString()))
+                .tell(ServiceManager.STOPPING);
+    }
+
+    private static String told(String name, String variable) throws Exception {
+        Socket socket = Socket.newSocketDomainDgram();
+        try {
+            socket.bind(new DomainSocketAddress(name));
+            new ServiceManager(Map.of("NOTIFY_SOCKET", variable)).tell(ServiceManager.READY);
+            ByteBuffer buffer = ByteBuffer.allocateDirect(100);
+            int bytes =
+                    socket.recvFromDomainSocket(buffer, 0, buffer.capacity()).receivedAmount();
+            byte[] received = new byte[bytes];
+            buffer.get(0, received);
+            return new String(received, StandardCharsets.US_ASCII);
+        } finally {
+            socket.close();
+        }
+    }
+}

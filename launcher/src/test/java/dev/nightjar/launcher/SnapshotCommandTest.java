@@ -1,0 +1,213 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.launcher;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.core.mvcc.WriteTxn;
+import dev.nightjar.core.storage.FileSystem;
+import dev.nightjar.core.storage.SegmentLog;
+import dev.nightjar.core.apply.Registries;
+import dev.nightjar.core.auth.LoginObserver;
+import dev.nightjar.core.backup.SnapshotFile;
+import dev.nightjar.core.backup.StoreBackup;
+import dev.nightjar.core.lease.LeaseTable;
+import dev.nightjar.core.mvcc.MvccStore;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code nightjar snapshot} on files that are whole, damaged, or something else. */
+class SnapshotCommandTest {
+
+    @TempDir
+    Path directory;
+
+    private final ByteArrayOutputStream out = new ByteArrayOutputStream();
+    private final ByteArrayOutputStream err = new ByteArrayOutputStream();
+    private Path file;
+    private byte[] whole;
+
+    @BeforeEach
+    void writeSnapshot() throws IOException {
+        LeaseTable leases = new LeaseTable();
+        var options = new SegmentLog.Options(
+                FileSystem.real(), directory.resolve("source"), SegmentLog.SEGMENT_BYTES, 1, Runnable::run);
+        try (MvccStore store = MvccStore.open(SegmentLog.open(options), leases)) {
+            WriteTxn txn = store.begin();
+            for (int i = 0; i < 200; i++) {
+                txn.put("%08d".formatted(i).getBytes(StandardCharsets.UTF_8), StandardCharsets.UTF_8.encode("x".repeat(100)), 0);
+            }
+            txn.end();
+            var _ = store.commit(1, 1);
+            store.publish();
+            Registries registries = new Registries(store, leases, LoginObserver.NONE);
+            try (StoreBackup backup = StoreBackup.take(store, registries)) {
+                while (backup.image().measure()) {
+                    assertThat(backup.revision()).isEqualTo(2);
+                }
+                ByteBuffer bytes = ByteBuffer.allocate((int) backup.image().sizeBytes() + 32);
+                backup.image().read(bytes.limit(bytes.capacity() - 32));
+                MessageDigest digest = SnapshotFile.digest();
+                digest.update(bytes.array(), 0, bytes.position());
+                whole = bytes.limit(bytes.capacity()).put(digest.digest()).array();
+            }
+        }
+        file = Files.write(directory.resolve("snapshot.db"), whole);
+    }
+
+    private int run(String... words) {
+        out.reset();
+        err.reset();
+        PrintStream output = new PrintStream(out, true, StandardCharsets.UTF_8);
+        PrintStream errors = new PrintStream(err, true, StandardCharsets.UTF_8);
+        return new Main(new NightjarLauncher(), output, errors).run(List.of(words), Map.of());
+    }
+
+    private String errors() {
+        return err.toString(StandardCharsets.UTF_8);
+    }
+
+    private int restore(String... more) {
+        String[] words = {"snapshot", "restore", file.toString(), "--data-dir=" + directory.resolve("data")};
+        String[] all = Arrays.copyOf(words, words.length + more.length);
+        System.arraycopy(more, 0, all, words.length, more.length);
+        return run(all);
+    }
+
+    @Test
+    void a_restored_directory_is_whole() {
+        assertThat(restore("--name=a", "--initial-cluster=a=http://localhost:2380,b=http://localhost:2381"))
+                .as(errors())
+                .isZero();
+        assertThat(out.toString(StandardCharsets.UTF_8)).startsWith("restored 200 keys at revision 2 into ");
+        assertThat(run("store", "verify", "--data-dir=" + directory.resolve("data")))
+                .as(out.toString(StandardCharsets.UTF_8))
+                .isZero();
+        assertThat(restore()).isEqualTo(1);
+        assertThat(errors()).contains("\" not empty or could not be read");
+    }
+
+    @Test
+    void the_log_may_lie_elsewhere() {
+        Path log = directory.resolve("log");
+        assertThat(restore("--wal-dir=" + log)).as(errors()).isZero();
+        assertThat(log).isNotEmptyDirectory();
+        assertThat(run("store", "verify", "--data-dir=" + directory.resolve("data")))
+                .isZero();
+    }
+
+    /** The system lets the process write 8 KB into a file and then fails, as it does when a disk is full. */
+    @Test
+    void a_write_that_fails_is_told_of() throws IOException, InterruptedException {
+        Process limited = new ProcessBuilder(
+                        "sh",
+                        "-c",
+                        "ulimit -f 16; exec \"$0\" \"$@\"",
+                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                        "-XX:-UsePerfData",
+                        "--enable-native-access=ALL-UNNAMED",
+                        "--sun-misc-unsafe-memory-access=allow",
+                        "-cp",
+                        System.getProperty("java.class.path"),
+                        Main.class.getName(),
+                        "snapshot",
+                        "restore",
+                        file.toString(),
+                        "--data-dir=" + directory.resolve("data"))
+                .redirectErrorStream(true)
+                .start();
+        assertThat(new String(limited.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
+                .contains("nightjar snapshot: ", "File too large");
+        assertThat(limited.waitFor()).isEqualTo(1);
+        assertThat(directory.resolve("data")).isEmptyDirectory();
+    }
+
+    private void requireRefused(byte[] content, String reason) throws IOException {
+        var _ = Files.write(file, content);
+        assertThat(restore()).isEqualTo(1);
+        assertThat(errors()).startsWith("nightjar snapshot: ").contains(reason).hasLineCount(1);
+        assertThat(directory.resolve("data"))
+                .satisfiesAnyOf(
+                        data -> assertThat(data).doesNotExist(),
+                        data -> assertThat(data).isEmptyDirectory());
+    }
+
+    @Test
+    void what_is_no_whole_snapshot_is_refused_in_a_sentence_and_leaves_nothing() throws IOException {
+        byte[] changed = whole.clone();
+        changed[20_000] ^= 1;
+        requireRefused(changed, "the file is damaged: its checksum does not match");
+        requireRefused(Arrays.copyOf(whole, 20_001), "the file has no checksum at its end");
+        requireRefused(new byte[0], "the file has no checksum at its end");
+        requireRefused(Arrays.copyOf(whole, 512 * 20 + 32), "the file is damaged: its checksum does not match");
+    }
+
+    @Test
+    void a_directory_is_no_snapshot() {
+        assertThat(run("snapshot", "status", directory.toString())).isEqualTo(1);
+        assertThat(errors()).isEqualTo("nightjar snapshot: " + directory + " is a directory\n");
+    }
+
+    @Test
+    void without_a_checksum_damage_is_found_all_the_same() throws IOException {
+        byte[] database = Arrays.copyOf(whole, whole.length - 32);
+        var _ = Files.write(file, database);
+        for (int page = 2; page < database.length / 4096; page++) {
+            byte[] changed = database.clone();
+            Arrays.fill(changed, page * 4096, page * 4096 + 16, (byte) 0x77);
+            var _ = Files.write(file, changed);
+            assertThat(restore("--skip-hash-check")).as("page " + page).isEqualTo(1);
+            assertThat(errors()).contains("damaged").hasLineCount(1);
+            assertThat(directory.resolve("data"))
+                    .satisfiesAnyOf(
+                            data -> assertThat(data).doesNotExist(),
+                            data -> assertThat(data).isEmptyDirectory());
+        }
+        var _ = Files.writeString(file, "x".repeat(100_000));
+        assertThat(restore("--skip-hash-check")).isEqualTo(1);
+        assertThat(errors()).contains("the file is not a database of etcd");
+    }
+
+    @Test
+    void status_tells_what_the_file_holds() throws IOException {
+        assertThat(run("snapshot", "status", file.toString())).isZero();
+        assertThat(out.toString(StandardCharsets.UTF_8)).matches("[0-9a-f]+, 2, 200, 61 kB, 3.7.0\n");
+        assertThat(run("snapshot", "status", "-w=json", file.toString())).isZero();
+        assertThat(out.toString(StandardCharsets.UTF_8))
+                .matches(
+                        "\\{\"hash\":\\d+,\"revision\":2,\"totalKey\":200,\"totalSize\":61440,\"version\":\"3.7.0\"}\n");
+        assertThat(run("snapshot", "status", directory.resolve("none").toString()))
+                .isEqualTo(1);
+        assertThat(errors()).contains("there is no file");
+    }
+
+    @Test
+    void wrong_words_are_refused() {
+        assertThat(run("snapshot", "status")).isEqualTo(2);
+        assertThat(run("snapshot", "status", file.toString(), "-w", "xml")).isEqualTo(2);
+        assertThat(run("snapshot", "forget", file.toString())).isEqualTo(2);
+        assertThat(restore("--bump-revision=5")).isEqualTo(2);
+        assertThat(restore("--mark-compacted")).isEqualTo(2);
+        assertThat(restore("--bump-revision=x", "--mark-compacted")).isEqualTo(2);
+        assertThat(restore("--unknown")).isEqualTo(2);
+        assertThat(restore("--name=x", "--initial-cluster=y=http://localhost:2380"))
+                .isEqualTo(2);
+        assertThat(errors()).contains("couldn't find local name \"x\" in the initial cluster configuration");
+        assertThat(run("snapshot", "--help")).isZero();
+        assertThat(out.toString(StandardCharsets.UTF_8)).contains("nightjar snapshot restore FILE");
+    }
+}

@@ -1,0 +1,245 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.testkit;
+
+import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.config.ServerConfig;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorCompletionService;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * Several members in this process, each a whole server with ports and files of its own. They are numbered from 0. Used by
+ * one thread at a time.
+ *
+ * <pre>{@code
+ * try (LocalCluster cluster = LocalCluster.start(3)) {
+ *     connect(cluster.endpoints());
+ *     int leader = cluster.leader();
+ *     cluster.firewall().isolate(leader);
+ *     ...
+ *     cluster.firewall().heal();
+ *     cluster.member(leader).kill();
+ *     ...
+ * }
+ * }</pre>
+ */
+public final class LocalCluster implements AutoCloseable {
+    /** How long {@link #leader} waits: many elections on a machine that is busy with other things. */
+    private static final Duration ELECTION_LIMIT = Duration.ofSeconds(60);
+
+    private static final long LOOK_NANOS = Duration.ofMillis(5).toNanos();
+
+    private final ClusterSettings settings;
+    private final Path directory;
+    private final Firewall firewall = new Firewall(new Random());
+    private final List<LocalMember> members = new CopyOnWriteArrayList<>();
+    private final List<ClusterSettings.Place> places = new CopyOnWriteArrayList<>();
+
+    private LocalCluster(ClusterSettings settings, Path directory) {
+        this.settings = settings;
+        this.directory = directory;
+    }
+
+    /**
+     * Starts a new cluster on free ports and a temporary directory, and waits until all its members serve.
+     *
+     * @throws StartFailure if one of them cannot; none runs then
+     */
+    public static LocalCluster start(int members) throws StartFailure {
+        return start(ClusterSettings.of(members));
+    }
+
+    /** The same with other settings. */
+    public static LocalCluster start(ClusterSettings settings) throws StartFailure {
+        LocalCluster cluster = new LocalCluster(settings, directoryOf(settings));
+        String all = IntStream.range(0, settings.places().size())
+                .mapToObj(i -> name(i) + "=" + settings.places().get(i).peerUrl())
+                .collect(Collectors.joining(","));
+        boolean whole = false;
+        try {
+            for (ClusterSettings.Place place : settings.places()) {
+                cluster.add(place, all, "new");
+            }
+            cluster.startAll();
+            whole = true;
+            return cluster;
+        } finally {
+            if (!whole) {
+                cluster.close();
+            }
+        }
+    }
+
+    private static Path directoryOf(ClusterSettings settings) throws StartFailure {
+        try {
+            Path given = settings.directory();
+            return given == null ? Files.createTempDirectory("nightjar-cluster") : given;
+        } catch (IOException e) {
+            throw new StartFailure("cannot make a temporary directory: " + e.getMessage(), e);
+        }
+    }
+
+    private static String name(int member) {
+        return "m" + member;
+    }
+
+    private LocalMember add(ClusterSettings.Place place, String initialCluster, String state) throws StartFailure {
+        int number = members.size();
+        LocalMember member = new LocalMember(
+                number, config(number, place, initialCluster, state), firewall, settings.directory() != null);
+        members.add(member);
+        places.add(place);
+        return member;
+    }
+
+    private ServerConfig config(int number, ClusterSettings.Place place, String initialCluster, String state)
+            throws StartFailure {
+        return settings.config(name(number), directory.resolve(name(number)), place, initialCluster, state);
+    }
+
+    /** Where the members listen for clients, as URLs, in the order of their numbers. */
+    public List<String> endpoints() {
+        return members.stream().map(LocalMember::endpoint).toList();
+    }
+
+    /** All members that there ever were, in the order of their numbers. */
+    public List<LocalMember> members() {
+        return List.copyOf(members);
+    }
+
+    public LocalMember member(int number) {
+        return members.get(number);
+    }
+
+    /** What stands between the members. */
+    public Firewall firewall() {
+        return firewall;
+    }
+
+    /**
+     * The number of the member that leads; waits until there is one.
+     *
+     * @param besides members that do not count, such as one that is cut off and does not know yet that others go on
+     */
+    public int leader(int... besides) {
+        long end = System.nanoTime() + ELECTION_LIMIT.toNanos();
+        while (end - System.nanoTime() > 0) {
+            LocalMember newest = members.stream()
+                    .filter(member -> IntStream.of(besides).noneMatch(other -> other == member.number()))
+                    .max(Comparator.comparingLong(LocalMember::leadingTerm))
+                    .orElseThrow();
+            if (newest.leadingTerm() > 0) {
+                return newest.number();
+            }
+            LockSupport.parkNanos(LOOK_NANOS);
+        }
+        throw new IllegalStateException("no leader within " + ELECTION_LIMIT);
+    }
+
+    /**
+     * Starts all members that do not run, beside one another as each needs a majority, and waits until they serve.
+     * Members that were removed from the cluster stay as they are.
+     *
+     * @throws StartFailure if one of them cannot; the others may run then
+     */
+    public void startAll() throws StartFailure {
+        List<LocalMember> down = members.stream()
+                .filter(member -> !member.isRunning() && !member.isRemoved())
+                .toList();
+        ExecutorService threads = Executors.newCachedThreadPool();
+        try {
+            var starts = new ExecutorCompletionService<LocalMember>(threads);
+            for (LocalMember member : down) {
+                Future<LocalMember> _ = starts.submit(() -> {
+                    member.start();
+                    return member;
+                });
+            }
+            for (int i = 0; i < down.size(); i++) {
+                LocalMember _ = starts.take().get();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new StartFailure("interrupted while members start", e);
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof StartFailure failure
+                    ? failure
+                    : new StartFailure("a member cannot start: " + e.getCause(), e);
+        } finally {
+            threads.shutdownNow(); // whoever still waits for the others gives up
+            threads.close();
+        }
+    }
+
+    /**
+     * Starts one more member and waits until it serves.
+     *
+     * @param place from {@link ClusterSettings.Place#free}; its peer URL is what the others were told with MemberAdd
+     */
+    public LocalMember join(ClusterSettings.Place place) throws StartFailure {
+        LocalMember member = add(place, initialCluster(members.size(), place, others(members.size())), "existing");
+        member.start();
+        return member;
+    }
+
+    /**
+     * Starts a member that was {@link LocalMember#wipe wiped} at its old addresses, with {@code
+     * --initial-cluster-state=existing}, and waits until it serves.
+     *
+     * @throws StartFailure unless it was removed from the cluster and added again first
+     */
+    public void rejoin(int number) throws StartFailure {
+        rejoin(number, others(number));
+    }
+
+    /** The same with only the given other members in {@code --initial-cluster}, after some were removed and killed. */
+    public void rejoin(int number, List<Integer> others) throws StartFailure {
+        ClusterSettings.Place place = places.get(number);
+        LocalMember member = members.get(number);
+        member.reconfigure(config(number, place, initialCluster(number, place, others), "existing"));
+        member.start();
+    }
+
+    private List<Integer> others(int number) {
+        return members.stream()
+                .filter(member -> member.number() != number && !member.isRemoved())
+                .map(LocalMember::number)
+                .toList();
+    }
+
+    private String initialCluster(int joining, ClusterSettings.Place place, List<Integer> others) {
+        return Stream.concat(
+                        others.stream()
+                                .map(other -> name(other) + "=" + member(other).peerUrl()),
+                        Stream.of(name(joining) + "=" + place.peerUrl()))
+                .collect(Collectors.joining(","));
+    }
+
+    /** Stops all members, and removes their files unless the settings name a directory. */
+    @Override
+    public void close() {
+        boolean isLasting = settings.directory() != null;
+        members.parallelStream().forEach(isLasting ? LocalMember::stop : LocalMember::kill);
+        firewall.close();
+        if (!isLasting) {
+            TemporaryFiles.delete(directory);
+        }
+    }
+}

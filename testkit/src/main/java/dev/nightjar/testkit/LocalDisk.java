@@ -1,0 +1,219 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.testkit;
+
+import dev.nightjar.consensus.log.DiskFiles;
+import dev.nightjar.consensus.log.LogFiles;
+import dev.nightjar.core.storage.FileSystem;
+import dev.nightjar.server.node.MemberDisk;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+
+/**
+ * The disk of a {@link LocalMember}, with its log and its store, and what can go wrong with it. Any thread.
+ *
+ * <p>It knows for each file what a loss of power would take back. In a temporary directory that is all there is to a
+ * sync, so that tests need not wait for the machine's own disk.
+ */
+public final class LocalDisk {
+    private final Path directory;
+    private final boolean lasting;
+    private final Map<Path, UnsyncedChanges> files = new ConcurrentHashMap<>();
+
+    /** Bytes that the directory may hold. Guarded by this, as all that follows. */
+    private long capacityBytes = Long.MAX_VALUE;
+
+    private long syncNanos;
+    private boolean failsNextSync;
+    private boolean frozen;
+    private boolean storeFrozen;
+    private boolean powerless;
+
+    /** @param lasting whether syncs go through to the machine's disk */
+    LocalDisk(Path directory, boolean lasting) {
+        this.directory = directory;
+        this.lasting = lasting;
+    }
+
+    /** From now on there is no more room than what the member itself gives back. */
+    public synchronized void fill() {
+        capacityBytes = usedBytes();
+    }
+
+    /** From now on each sync takes so much longer. */
+    public synchronized void slowDown(Duration sync) {
+        syncNanos = sync.toNanos();
+    }
+
+    /** Blocks every write and sync until {@link #repair}, as {@code fsfreeze} does. Reads still work. */
+    public synchronized void freeze() {
+        frozen = true;
+    }
+
+    /** Blocks only writes to the store until {@link #repair}, as when the log is on another disk. */
+    public synchronized void freezeStore() {
+        storeFrozen = true;
+    }
+
+    /** The next sync fails, after which the member goes down: nobody can tell what such a disk holds. */
+    public synchronized void failNextSync() {
+        failsNextSync = true;
+    }
+
+    /** All is well again. */
+    public synchronized void repair() {
+        capacityBytes = Long.MAX_VALUE;
+        syncNanos = 0;
+        failsNextSync = false;
+        frozen = false;
+        storeFrozen = false;
+        notifyAll();
+    }
+
+    /** From now on every change fails. */
+    synchronized void cutPower() {
+        repair();
+        powerless = true;
+    }
+
+    /** Takes back what was not synced; once nobody uses the files any more. */
+    synchronized void restorePower() {
+        try {
+            for (Map.Entry<Path, UnsyncedChanges> file : files.entrySet()) {
+                if (Files.exists(file.getKey())) {
+                    file.getValue().takeBack(file.getKey());
+                }
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        files.clear();
+        powerless = false;
+    }
+
+    MemberDisk asMemberDisk() {
+        return new MemberDisk() {
+            @Override
+            public LogFiles log(Path place, Predicate<IOException> room) throws IOException {
+                return new LocalLogFiles(LocalDisk.this, place, DiskFiles.at(place, room), room);
+            }
+
+            @Override
+            public FileSystem store(Predicate<IOException> room) {
+                return new LocalFileSystem(LocalDisk.this, FileSystem.real(room));
+            }
+
+            @Override
+            public long usableBytes(Path place) {
+                return Math.min(LocalDisk.this.usableBytes(), MemberDisk.super.usableBytes(place));
+            }
+        };
+    }
+
+    private synchronized long usableBytes() {
+        return capacityBytes == Long.MAX_VALUE ? Long.MAX_VALUE : Math.max(0, capacityBytes - usedBytes());
+    }
+
+    private long usedBytes() {
+        try {
+            return TemporaryFiles.bytes(directory);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    // ---- what its files ask
+
+    /** What would be taken back from a file. */
+    UnsyncedChanges changesOf(Path file) {
+        return files.computeIfAbsent(file, _ -> new UnsyncedChanges());
+    }
+
+    void renamed(Path from, Path to) {
+        UnsyncedChanges changes = files.remove(from);
+        if (changes != null) {
+            files.put(to, changes);
+        }
+    }
+
+    void linked(Path link, Path existing) {
+        files.put(link, changesOf(existing));
+    }
+
+    void deleted(Path file) {
+        files.remove(file);
+    }
+
+    /** Has to be asked before every change, with the bytes by which a file grows. */
+    synchronized void change(long growthBytes) throws IOException {
+        awaitThaw(false);
+        if (powerless) {
+            throw new IOException("the power is gone");
+        }
+        if (growthBytes > 0 && usableBytes() < growthBytes) {
+            throw new IOException("No space left on device");
+        }
+    }
+
+    /** Blocks while the disk, or the part of it that is written, is frozen. */
+    synchronized void awaitThaw(boolean store) throws IOException {
+        try {
+            while (frozen || (store && storeFrozen)) {
+                wait();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("interrupted while the disk was frozen");
+        }
+    }
+
+    /** Syncs a file or a directory. */
+    @FunctionalInterface
+    interface Sync {
+        void run() throws IOException;
+    }
+
+    /** Makes what was changed so far durable. */
+    void sync(UnsyncedChanges changes, Sync real) throws IOException {
+        int before = changes.count();
+        sync(real);
+        changes.synced(before);
+    }
+
+    void sync(Sync real) throws IOException {
+        awaitSlowness();
+        change(0);
+        synchronized (this) {
+            if (failsNextSync) {
+                failsNextSync = false;
+                throw new IOException("Input/output error");
+            }
+        }
+        if (lasting) {
+            real.run();
+        }
+    }
+
+    private synchronized void awaitSlowness() throws IOException {
+        long end = System.nanoTime() + syncNanos;
+        try {
+            // A repair ends it at once.
+            for (long left = syncNanos; left > 0 && syncNanos > 0; left = end - System.nanoTime()) {
+                TimeUnit.NANOSECONDS.timedWait(this, left);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("interrupted in a sync");
+        }
+    }
+}

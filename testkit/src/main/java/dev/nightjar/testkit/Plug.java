@@ -1,0 +1,126 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.testkit;
+
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.server.peer.PeerException;
+import dev.nightjar.server.peer.PeerLane;
+import dev.nightjar.server.peer.PeerNetwork;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/** Connects one run of a member with the others through the {@link Firewall}. Any thread. */
+final class Plug {
+    /**
+     * When a connection is given up of which nothing is heard, and with it all that was sent on it. Real ones take some
+     * seconds, for which no test should have to wait.
+     */
+    private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private final Firewall firewall;
+    private final int number;
+    private volatile boolean pulled;
+
+    Plug(Firewall firewall, int number) {
+        this.firewall = firewall;
+        this.number = number;
+    }
+
+    /** What the member is to use in place of its real network. */
+    PeerNetwork connect(MemberId self, PeerNetwork real) {
+        firewall.register(self, number);
+        return new Filtered(real);
+    }
+
+    /** From now on the member neither hears anything nor is heard. */
+    void pull() {
+        pulled = true;
+    }
+
+    private final class Filtered implements PeerNetwork {
+        private final PeerNetwork real;
+
+        Filtered(PeerNetwork real) {
+            this.real = real;
+        }
+
+        @Override
+        public CompletableFuture<ByteBuffer> send(
+                MemberId target, PeerLane lane, ByteBuffer request, Duration timeout) {
+            CompletableFuture<ByteBuffer> answer = new CompletableFuture<>();
+            int to = firewall.numberOf(target);
+            Runnable silence = () -> firewall.later(
+                    Math.min(timeout.toNanos(), SILENCE_NANOS),
+                    () -> answer.completeExceptionally(
+                            new PeerException(PeerException.Reason.LOST, "no answer of member " + target, null)));
+            if (lane != PeerLane.WRITES && lane != PeerLane.URGENT && firewall.doubles(number, to)) {
+                travel(number, to, lane, () -> {
+                    CompletableFuture<ByteBuffer> _ = real.send(target, lane, request.duplicate(), timeout);
+                });
+            }
+            Runnable arrival = () -> {
+                CompletableFuture<ByteBuffer> _ = real.send(target, lane, request.duplicate(), timeout)
+                        .whenComplete((bytes, failure) -> {
+                            if (failure != null) {
+                                answer.completeExceptionally(cause(failure));
+                            } else if (!travel(to, number, lane, () -> answer.complete(bytes))) {
+                                silence.run();
+                            }
+                        });
+            };
+            if (!travel(number, to, lane, arrival)) {
+                silence.run();
+            }
+            return answer;
+        }
+
+        private boolean travel(int from, int to, PeerLane lane, Runnable arrival) {
+            return !pulled && firewall.travel(from, to, lane, arrival);
+        }
+
+        private static Throwable cause(Throwable failure) {
+            Throwable cause = failure instanceof CompletionException ? failure.getCause() : null;
+            return cause == null ? failure : cause;
+        }
+
+        @Override
+        public void serve(PeerLane lane, PeerHandler handler) {
+            real.serve(
+                    lane,
+                    (from, request) -> pulled
+                            ? new CompletableFuture<>()
+                            : handler.handle(from, request).thenCompose(this::unlessPulled));
+        }
+
+        /** What a member answers that is gone never leaves it. */
+        private CompletableFuture<ByteBuffer> unlessPulled(ByteBuffer answer) {
+            return pulled ? new CompletableFuture<>() : CompletableFuture.completedFuture(answer);
+        }
+
+        @Override
+        public long connectedSinceNanos(MemberId member) {
+            return firewall.isOpen(number, firewall.numberOf(member)) ? real.connectedSinceNanos(member) : 0;
+        }
+
+        @Override
+        public void whenEnded(Consumer<MemberId> listener) {
+            real.whenEnded(listener);
+        }
+
+        @Override
+        public boolean isExpelled() {
+            return real.isExpelled();
+        }
+
+        @Override
+        public void close() {
+            real.close();
+        }
+    }
+}

@@ -1,0 +1,78 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.testkit;
+
+import dev.nightjar.api.etcdserverpb.ClusterGrpc;
+import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.etcdserverpb.MemberAddRequest;
+import dev.nightjar.api.etcdserverpb.MemberListRequest;
+import dev.nightjar.api.etcdserverpb.MemberPromoteRequest;
+import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
+import dev.nightjar.api.etcdserverpb.MemberUpdateRequest;
+import dev.nightjar.api.etcdserverpb.StatusRequest;
+import dev.nightjar.api.etcdserverpb.StatusResponse;
+import io.grpc.ManagedChannel;
+import io.grpc.netty.NettyChannelBuilder;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+
+/** Sends administrative requests to one member, each on a new connection and without retries, as a script does. */
+record AdminClient(LocalMember member) {
+    private static final long TIMEOUT_SECONDS = 60;
+
+    long add(String peerUrl, boolean learner) {
+        var request = MemberAddRequest.newBuilder().addPeerURLs(peerUrl).setIsLearner(learner);
+        return cluster(stub -> stub.memberAdd(request.build())).getMember().getID();
+    }
+
+    List<Member> remove(long id) {
+        var request = MemberRemoveRequest.newBuilder().setID(id);
+        return cluster(stub -> stub.memberRemove(request.build())).getMembersList();
+    }
+
+    List<Member> promote(long id) {
+        var request = MemberPromoteRequest.newBuilder().setID(id);
+        return cluster(stub -> stub.memberPromote(request.build())).getMembersList();
+    }
+
+    List<Member> update(long id, String peerUrl) {
+        var request = MemberUpdateRequest.newBuilder().setID(id).addPeerURLs(peerUrl);
+        return cluster(stub -> stub.memberUpdate(request.build())).getMembersList();
+    }
+
+    /** The member's local list: not linearizable. */
+    List<Member> list() {
+        return cluster(stub -> stub.memberList(MemberListRequest.getDefaultInstance()))
+                .getMembersList();
+    }
+
+    long id() {
+        return status().getHeader().getMemberId();
+    }
+
+    StatusResponse status() {
+        return call(channel -> MaintenanceGrpc.newBlockingStub(channel)
+                .withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS)
+                .status(StatusRequest.getDefaultInstance()));
+    }
+
+    private <T> T cluster(Function<ClusterGrpc.ClusterBlockingStub, T> request) {
+        return call(channel -> request.apply(
+                ClusterGrpc.newBlockingStub(channel).withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS)));
+    }
+
+    private <T> T call(Function<ManagedChannel, T> request) {
+        ManagedChannel channel = NettyChannelBuilder.forTarget(member.endpoint().substring("http://".length()))
+                .usePlaintext()
+                .build();
+        try {
+            return request.apply(channel);
+        } finally {
+            channel.shutdownNow();
+        }
+    }
+}

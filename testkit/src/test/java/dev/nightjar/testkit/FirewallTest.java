@@ -1,0 +1,100 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.testkit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.server.peer.PeerLane;
+import dev.nightjar.server.peer.PeerNetwork;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class FirewallTest {
+    private static final MemberId OTHER = new MemberId(2);
+
+    private final Firewall firewall = new Firewall(new Random(1));
+    private final List<Integer> arrived = new ArrayList<>();
+    private final PeerNetwork network = network();
+
+    /** That of member 0; member 1 answers with what it is asked. */
+    private PeerNetwork network() {
+        firewall.register(OTHER, 1);
+        return new Plug(firewall, 0).connect(new MemberId(1), new PeerNetwork() {
+            @Override
+            public CompletableFuture<ByteBuffer> send(
+                    MemberId target, PeerLane lane, ByteBuffer request, Duration timeout) {
+                synchronized (arrived) {
+                    arrived.add(request.getInt(0));
+                }
+                return CompletableFuture.completedFuture(request);
+            }
+
+            @Override
+            public void serve(PeerLane lane, PeerHandler handler) {}
+
+            @Override
+            public long connectedSinceNanos(MemberId member) {
+                return 1;
+            }
+
+            @Override
+            public void close() {}
+        });
+    }
+
+    @AfterEach
+    void close() {
+        firewall.close();
+    }
+
+    private CompletableFuture<ByteBuffer> send(PeerLane lane, int number, Duration timeout) {
+        return network.send(OTHER, lane, ByteBuffer.allocate(4).putInt(0, number), timeout);
+    }
+
+    @Test
+    void a_cut_is_silent_and_for_one_direction() {
+        firewall.cut(1, 0);
+        assertThat(send(PeerLane.LOG, 7, Duration.ofMinutes(5)))
+                .failsWithin(Duration.ofSeconds(30))
+                .withThrowableThat()
+                .withMessageContaining("no answer");
+        assertThat(arrived).containsExactly(7);
+        assertThat(network.connectedSinceNanos(OTHER)).isZero();
+        firewall.heal();
+        firewall.isolate(1);
+        assertThat(send(PeerLane.LOG, 8, Duration.ofMillis(10))).failsWithin(Duration.ofSeconds(30));
+        assertThat(arrived).containsExactly(7);
+    }
+
+    @Test
+    void what_is_delayed_stays_in_order_also_when_the_delay_ends() throws Exception {
+        firewall.delay(0, 1, Duration.ofMillis(50));
+        List<CompletableFuture<ByteBuffer>> answers = new ArrayList<>();
+        for (int i = 0; i < 100; i++) {
+            if (i == 50) {
+                firewall.heal();
+            }
+            answers.add(send(PeerLane.LOG, i, Duration.ofSeconds(30)));
+        }
+        CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new)).get(30, TimeUnit.SECONDS);
+        assertThat(arrived).hasSize(100).isSorted();
+    }
+
+    @Test
+    void requests_may_come_twice_but_never_those_that_hand_over_writes() {
+        firewall.duplicate(0, 1, 1);
+        assertThat(send(PeerLane.CONTROL, 1, Duration.ofSeconds(30))).isCompleted();
+        assertThat(send(PeerLane.WRITES, 2, Duration.ofSeconds(30))).isCompleted();
+        assertThat(arrived).containsExactly(1, 1, 2);
+    }
+}

@@ -1,0 +1,81 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.testkit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.consensus.log.LogFile;
+import dev.nightjar.consensus.log.LogFiles;
+import dev.nightjar.core.storage.FileSystem;
+import dev.nightjar.core.storage.FileSystem.StoreFile;
+import dev.nightjar.server.node.MemberDisk;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class LocalDiskTest {
+    @TempDir
+    private Path directory;
+
+    private LocalDisk disk;
+    private MemberDisk files;
+
+    @BeforeEach
+    void make() {
+        disk = new LocalDisk(directory, false);
+        files = disk.asMemberDisk();
+    }
+
+    private static ByteBuffer bytes(String text) {
+        return StandardCharsets.UTF_8.encode(text);
+    }
+
+    @Test
+    void a_loss_of_power_takes_back_what_was_not_synced() throws IOException {
+        LogFiles log = files.log(directory, failure -> false);
+        FileSystem store = files.store(failure -> false);
+        try (LogFile one = log.create("one");
+                StoreFile two = store.open(directory.resolve("two"), true)) {
+            one.write(bytes("durable"), 0);
+            one.sync();
+            one.write(bytes("over and more"), 3);
+            one.truncate(5);
+            assertThat(two.write(bytes("durable"), 0)).isEqualTo(7);
+            two.sync();
+            two.setSize(2);
+            store.rename(directory.resolve("two"), directory.resolve("three"));
+            disk.cutPower();
+            assertThatThrownBy(() -> one.write(bytes("late"), 0)).hasMessage("the power is gone");
+            assertThatThrownBy(two::sync).hasMessage("the power is gone");
+        }
+        disk.restorePower();
+        assertThat(directory.resolve("one")).hasContent("durable");
+        assertThat(directory.resolve("three")).hasContent("durable");
+    }
+
+    @Test
+    void a_full_disk_has_room_for_what_is_there_and_for_what_is_given_back() throws IOException {
+        LogFiles log = files.log(directory, failure -> false);
+        Files.writeString(directory.resolve("reserve"), "12345");
+        try (LogFile file = log.create("file")) {
+            file.write(bytes("12345"), 0);
+            disk.fill();
+            file.write(bytes("54321"), 0);
+            assertThat(files.usableBytes(directory)).isZero();
+            assertThatThrownBy(() -> file.write(bytes("6"), 5)).hasMessageContaining("No space left on device");
+            Files.delete(directory.resolve("reserve"));
+            file.write(bytes("6"), 5);
+            disk.repair();
+            file.write(bytes("789012345"), 6);
+        }
+        assertThat(directory.resolve("file")).hasContent("543216789012345");
+    }
+}

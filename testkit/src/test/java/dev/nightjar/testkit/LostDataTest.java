@@ -1,0 +1,258 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.testkit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.server.StartFailure;
+import java.io.IOException;
+import java.net.Socket;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A member that lost its data exits instead of voting, whichever peers are up. */
+@Tag("full")
+@Timeout(180)
+final class LostDataTest {
+    private static final Duration LIMIT = Duration.ofSeconds(60);
+
+    @TempDir
+    Path backups;
+
+    private final ExecutorService starts = Executors.newCachedThreadPool();
+    private LocalCluster cluster;
+    private LocalMember a;
+    private LocalMember b;
+    private LocalMember c;
+
+    @BeforeEach
+    void start() throws StartFailure {
+        cluster = LocalCluster.start(ClusterSettings.of(3)
+                .with("heartbeat-interval", "50")
+                .with("election-timeout", "500")
+                .with("strict-reconfig-check", "false"));
+        a = cluster.member(0);
+        b = cluster.member(1);
+        c = cluster.member(2);
+        put(c, "first");
+    }
+
+    @AfterEach
+    void stop() {
+        starts.shutdownNow();
+        starts.close();
+        cluster.close();
+    }
+
+    private static void put(LocalMember member, String value) {
+        try (TextClient client = new TextClient(member)) {
+            client.put("key", value);
+        }
+    }
+
+    private static String get(LocalMember member) {
+        try (TextClient client = new TextClient(member)) {
+            return client.get("key");
+        }
+    }
+
+    private Future<LocalMember> startInBackground(LocalMember member) {
+        return starts.submit(() -> {
+            member.start();
+            return member;
+        });
+    }
+
+    private void startTogether(LocalMember one, LocalMember other) throws Exception {
+        for (Future<LocalMember> start : List.of(startInBackground(one), startInBackground(other))) {
+            start.get();
+        }
+    }
+
+    private static void await(BooleanSupplier condition) {
+        long deadline = System.nanoTime() + LIMIT.toNanos();
+        while (!condition.getAsBoolean()) {
+            assertThat(deadline - System.nanoTime()).as("time left").isPositive();
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(10));
+        }
+    }
+
+    private static boolean listens(LocalMember member) {
+        URI url = URI.create(member.peerUrl());
+        try (var _ = new Socket(url.getHost(), url.getPort())) {
+            return true;
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    /** Leaves all members down, and C without the last write. */
+    private void stopAllWithStaleC() {
+        c.stop();
+        int _ = cluster.leader();
+        assertThat(get(a)).isEqualTo("first");
+        put(a, "second");
+        a.stop();
+        b.stop();
+    }
+
+    private static void assertRefused(Future<?> start) {
+        assertThatThrownBy(() -> start.get(LIMIT.toSeconds(), TimeUnit.SECONDS))
+                .hasCauseInstanceOf(StartFailure.class)
+                .hasMessageContainingAll("member remove", "member add");
+    }
+
+    private void assertLastWriteSurvives(Future<LocalMember> staleStart) throws Exception {
+        a.start();
+        assertThat(get(staleStart.get())).isEqualTo("second");
+        assertThat(get(a)).isEqualTo("second");
+    }
+
+    private static void copy(Path from, Path to) throws IOException {
+        try (Stream<Path> paths = Files.walk(from)) {
+            for (Path path : paths.toList()) {
+                Files.copy(path, to.resolve(from.relativize(path)));
+            }
+        }
+    }
+
+    @Test
+    void a_wiped_member_does_not_rejoin_through_a_stale_peer_until_it_is_replaced() throws Exception {
+        stopAllWithStaleC();
+        b.wipe();
+        Future<LocalMember> stale = startInBackground(c);
+        await(() -> listens(c));
+
+        assertRefused(starts.submit(() -> {
+            cluster.rejoin(b.number());
+            return b;
+        }));
+
+        assertLastWriteSurvives(stale);
+        try (TextClient client = new TextClient(a)) {
+            client.remove(b);
+            client.add(b.peerUrl());
+        }
+        cluster.rejoin(b.number());
+        try (TextClient client = new TextClient(b)) {
+            assertThat(client.getStale("key")).isEqualTo("second");
+        }
+    }
+
+    @Test
+    void a_wiped_member_that_starts_before_its_peers_exits_when_it_meets_one() throws Exception {
+        stopAllWithStaleC();
+        b.wipe();
+        Future<LocalMember> wiped = startInBackground(b);
+        await(() -> listens(b));
+        Future<LocalMember> stale = startInBackground(c);
+
+        assertRefused(wiped);
+        assertRefused(startInBackground(b));
+
+        assertLastWriteSurvives(stale);
+    }
+
+    @Test
+    void a_member_restored_from_an_older_copy_exits_and_the_current_copy_still_starts() throws Exception {
+        b.stop();
+        copy(b.dataDirectory(), backups.resolve("old"));
+        b.start();
+        c.stop();
+        c.start(); // certain to have dialed B when it can read through B alone
+        a.stop();
+        int _ = cluster.leader();
+        assertThat(get(c)).isEqualTo("first");
+        a.start();
+        stopAllWithStaleC();
+        copy(b.dataDirectory(), backups.resolve("current"));
+        b.wipe();
+        copy(backups.resolve("old"), b.dataDirectory());
+        Future<LocalMember> stale = startInBackground(c);
+
+        assertRefused(startInBackground(b));
+        assertRefused(startInBackground(b));
+
+        b.wipe();
+        copy(backups.resolve("current"), b.dataDirectory());
+        b.start();
+        assertThat(get(stale.get())).isEqualTo("second");
+    }
+
+    /** Peers cannot detect a copy that was taken during the member's last run, so the histories do fork. */
+    @Test
+    void a_member_whose_applied_entries_the_leader_lacks_stops() throws Exception {
+        c.stop();
+        int _ = cluster.leader();
+        assertThat(get(b)).isEqualTo("first");
+        copy(b.dataDirectory(), backups.resolve("live"));
+        put(a, "second");
+        a.stop();
+        b.wipe();
+        copy(backups.resolve("live"), b.dataDirectory());
+        for (int restart = 0; restart < 2; restart++) { // to a term above any that A has seen
+            b.kill();
+            c.kill();
+            startTogether(b, c);
+        }
+        put(b, "third");
+
+        Future<LocalMember> survivor = startInBackground(a);
+
+        assertRefused(survivor);
+        assertThatThrownBy(survivor::get).hasMessageContaining("different histories");
+        assertThat(get(c)).isEqualTo("third");
+    }
+
+    /** Both branches normally elect in the same term here, so their entries have equal indexes and terms. */
+    @Test
+    void a_member_of_another_branch_with_the_same_terms_stops() throws Exception {
+        cluster.members().forEach(LocalMember::kill);
+        copy(b.dataDirectory(), backups.resolve("old"));
+        startTogether(a, b);
+        put(a, "second");
+        b.kill();
+        a.kill();
+        b.wipe();
+        copy(backups.resolve("old"), b.dataDirectory());
+        startTogether(b, c);
+        put(c, "third");
+
+        Future<LocalMember> survivor = startInBackground(a);
+
+        assertRefused(survivor);
+    }
+
+    @Test
+    void a_wiped_majority_that_bootstrapped_again_exits_when_the_survivor_returns() throws Exception {
+        a.stop();
+        b.wipe();
+        c.wipe();
+        startTogether(b, c);
+        put(b, "second");
+
+        Future<LocalMember> survivor = startInBackground(a);
+
+        await(() -> !b.isRunning() && !c.isRunning());
+        assertThat(survivor).isNotDone();
+    }
+}

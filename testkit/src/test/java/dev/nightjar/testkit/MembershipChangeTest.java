@@ -1,0 +1,296 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.testkit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.server.StartFailure;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** A membership change that was acknowledged has taken effect. */
+@Tag("full")
+@Timeout(180)
+final class MembershipChangeTest {
+    private static final Logger LOG = LoggerFactory.getLogger(MembershipChangeTest.class);
+    private static final Duration LAG = Duration.ofMillis(100);
+
+    /** Without the strict check, which refuses changes during a cluster's first five seconds. */
+    private static ClusterSettings settings(int members) {
+        return ClusterSettings.of(members).with("strict-reconfig-check", "false");
+    }
+
+    private static AdminClient admin(LocalCluster cluster, int member) {
+        return new AdminClient(cluster.member(member));
+    }
+
+    private static void assertWritable(LocalMember member) {
+        try (TextClient client = new TextClient(member)) {
+            client.put("key", member.toString());
+            assertThat(client.get("key")).isEqualTo(member.toString());
+        }
+    }
+
+    private static Random seeded() {
+        long seed = Long.getLong("nightjar.seed", System.nanoTime());
+        LOG.info("seed {}", seed);
+        return new Random(seed);
+    }
+
+    private static int follower(LocalCluster cluster, List<Integer> members) {
+        int leader = cluster.leader();
+        return members.stream().filter(member -> member != leader).findFirst().orElseThrow();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"follower, leader", "leader, leader"})
+    void three_shrink_to_one_though_each_is_killed_as_soon_as_it_is_removed(String removed, String asked)
+            throws StartFailure {
+        try (LocalCluster cluster = LocalCluster.start(settings(3))) {
+            List<Integer> left = new ArrayList<>(List.of(0, 1, 2));
+            while (left.size() > 1) {
+                int target = removed.equals("leader") ? cluster.leader() : follower(cluster, left);
+                int via = asked.equals("leader") ? cluster.leader() : follower(cluster, left);
+                List<Member> members =
+                        admin(cluster, via).remove(admin(cluster, target).id());
+                cluster.member(target).kill();
+                left.remove(Integer.valueOf(target));
+                assertThat(members).hasSameSizeAs(left);
+                left.forEach(member -> assertThat(admin(cluster, member).list()).isEqualTo(members));
+            }
+            LocalMember last = cluster.member(left.getFirst());
+            assertWritable(last);
+            last.kill();
+            last.start();
+            assertWritable(last);
+        }
+    }
+
+    @Test
+    void five_shrink_to_one_in_random_order() throws StartFailure {
+        Random random = seeded();
+        try (LocalCluster cluster = LocalCluster.start(settings(5))) {
+            List<Integer> left = new ArrayList<>(List.of(0, 1, 2, 3, 4));
+            while (left.size() > 1) {
+                int target = random.nextBoolean() ? cluster.leader() : left.get(random.nextInt(left.size()));
+                long id = admin(cluster, target).id();
+                if (left.size() > 2 && random.nextInt(3) == 0) {
+                    cluster.member(target).kill();
+                    left.remove(Integer.valueOf(target));
+                }
+                admin(cluster, left.get(random.nextInt(left.size()))).remove(id);
+                if (random.nextBoolean()) {
+                    cluster.member(target).kill();
+                } else {
+                    cluster.member(target).stop();
+                }
+                left.remove(Integer.valueOf(target));
+            }
+            assertWritable(cluster.member(left.getFirst()));
+        }
+    }
+
+    @Test
+    void concurrent_removals_of_all_members_leave_one_that_works() throws Exception {
+        try (LocalCluster cluster = LocalCluster.start(settings(3));
+                ExecutorService threads = Executors.newCachedThreadPool()) {
+            List<Long> ids =
+                    IntStream.range(0, 3).mapToObj(i -> admin(cluster, i).id()).toList();
+            List<CompletableFuture<String>> outcomes = IntStream.range(0, 3)
+                    .mapToObj(i -> CompletableFuture.runAsync(
+                                    () -> {
+                                        admin(cluster, i).remove(ids.get(i));
+                                        cluster.member(i).kill();
+                                    },
+                                    threads)
+                            .handle((_, failure) -> failure == null
+                                    ? "removed"
+                                    : Objects.requireNonNull(failure.getCause()).getMessage()))
+                    .toList();
+            List<String> texts = outcomes.stream().map(CompletableFuture::join).toList();
+            String refusal = "UNKNOWN: etcdserver: re-configuration failed due to not enough started members";
+            assertThat(texts).containsExactlyInAnyOrder("removed", "removed", refusal);
+            assertWritable(cluster.member(texts.indexOf(refusal)));
+        }
+    }
+
+    @Test
+    void a_removal_that_would_leave_no_running_majority_is_refused() throws StartFailure {
+        try (LocalCluster cluster = LocalCluster.start(settings(3))) {
+            int leader = cluster.leader();
+            cluster.firewall().isolate((leader + 1) % 3);
+            long id = admin(cluster, (leader + 2) % 3).id();
+            assertThatThrownBy(() -> admin(cluster, leader).remove(id))
+                    .hasMessage("UNAVAILABLE: etcdserver: unhealthy cluster");
+            assertWritable(cluster.member(leader));
+        }
+    }
+
+    /** Kills the leader during one of a change's round trips, and returns the result of the change. */
+    private static List<Member> killLeaderDuring(LocalCluster cluster, int leader, Supplier<List<Member>> change) {
+        cluster.members().forEach(member -> cluster.firewall().delay(member.number(), leader, LAG));
+        long delay = seeded().nextLong(8 * LAG.toMillis());
+        CompletableFuture<Void> killed = CompletableFuture.runAsync(
+                cluster.member(leader)::kill, CompletableFuture.delayedExecutor(delay, TimeUnit.MILLISECONDS));
+        try {
+            return change.get();
+        } finally {
+            killed.join();
+        }
+    }
+
+    @Test
+    void a_promotion_survives_the_death_of_the_leader_at_any_step() throws StartFailure {
+        try (LocalCluster cluster = LocalCluster.start(settings(3))) {
+            ClusterSettings.Place place = ClusterSettings.Place.free();
+            long id = admin(cluster, 0).add(place.peerUrl(), true);
+            LocalMember learner = cluster.join(place);
+            int leader = cluster.leader();
+            long dead = admin(cluster, leader).id();
+            AdminClient via = admin(cluster, (leader + 1) % 3);
+
+            assertThat(killLeaderDuring(cluster, leader, () -> via.promote(id))).noneMatch(Member::getIsLearner);
+
+            via.remove(dead);
+            via.member().kill();
+            assertWritable(learner); // only with its own vote
+        }
+    }
+
+    @Test
+    void a_removal_survives_the_death_of_the_leader_at_any_step() throws StartFailure {
+        try (LocalCluster cluster = LocalCluster.start(settings(5))) {
+            int leader = cluster.leader();
+            int target = (leader + 1) % 5;
+            int via = (leader + 2) % 5;
+            long id = admin(cluster, target).id();
+            long dead = admin(cluster, leader).id();
+
+            assertThat(killLeaderDuring(
+                            cluster, leader, () -> admin(cluster, via).remove(id)))
+                    .hasSize(4);
+
+            cluster.member(target).kill();
+            assertThat(admin(cluster, via).remove(dead)).hasSize(3);
+            cluster.member((leader + 3) % 5).kill();
+            assertWritable(cluster.member(via));
+        }
+    }
+
+    @Test
+    void one_grows_to_three_and_each_new_voter_counts_once_it_is_ready() throws StartFailure {
+        try (LocalCluster cluster = LocalCluster.start(settings(1))) {
+            for (int i = 0; i < 2; i++) {
+                ClusterSettings.Place place = ClusterSettings.Place.free();
+                admin(cluster, i).add(place.peerUrl(), false);
+                assertThat(admin(cluster, 0).list()).hasSize(i + 2);
+                cluster.firewall().delay(i + 1, cluster.leader(), LAG);
+                cluster.join(place);
+            }
+            cluster.member(cluster.leader()).kill();
+            assertWritable(cluster.member(cluster.leader()));
+        }
+    }
+
+    @Test
+    void a_ready_learner_can_be_promoted_and_serves_at_once_though_it_lags() throws StartFailure {
+        try (LocalCluster cluster = LocalCluster.start(settings(3))) {
+            int leader = cluster.leader();
+            int via = (leader + 1) % 3;
+            ClusterSettings.Place place = ClusterSettings.Place.free();
+            long id = admin(cluster, via).add(place.peerUrl(), true);
+            LocalMember learner = cluster.join(place);
+            cluster.firewall().delay(leader, learner.number(), LAG);
+
+            List<Member> members = admin(cluster, via).promote(id);
+
+            assertThat(new AdminClient(learner).status().getIsLearner()).isFalse();
+            assertThat(new AdminClient(learner).list()).isEqualTo(members);
+            assertWritable(learner);
+            List<Member> updated =
+                    admin(cluster, via).update(admin(cluster, via).id(), "http://127.0.0.1:1");
+            assertThat(new AdminClient(learner).list()).isEqualTo(updated);
+        }
+    }
+
+    @Test
+    void a_learner_that_is_down_is_not_promoted_and_campaigns_once_it_is() throws StartFailure {
+        try (LocalCluster cluster = LocalCluster.start(settings(2))) {
+            ClusterSettings.Place place = ClusterSettings.Place.free();
+            long id = admin(cluster, 0).add(place.peerUrl(), true);
+            LocalMember learner = cluster.join(place);
+            learner.kill();
+            assertThatThrownBy(() -> admin(cluster, 0).promote(id)).hasMessageContaining("in sync with leader");
+            learner.start();
+            admin(cluster, 0).promote(id);
+
+            int leader = cluster.leader();
+            cluster.firewall().cut(leader, 1 - leader);
+            assertWritable(cluster.member(leader));
+            cluster.firewall().isolate(leader);
+            // The other voter lacks the last write and cannot win.
+            assertThat(cluster.leader(leader)).isEqualTo(learner.number());
+        }
+    }
+
+    /** Copying a snapshot takes longer than the interval between snapshots: the leader must keep its log meanwhile. */
+    @Test
+    void a_member_is_replaced_at_the_same_address_under_load() throws Exception {
+        Random random = seeded();
+        try (LocalCluster cluster = LocalCluster.start(settings(3).with("snapshot-count", "3"));
+                ExecutorService threads = Executors.newCachedThreadPool()) {
+            try (TextClient client = new TextClient(cluster.member(0))) {
+                IntStream.range(0, 20).forEach(i -> client.put("key" + i, "value"));
+            }
+            int target = random.nextInt(3);
+            LocalMember other = cluster.member((target + 1) % 3);
+            AtomicBoolean done = new AtomicBoolean();
+            List<Future<?>> writers = IntStream.range(0, 4)
+                    .<Future<?>>mapToObj(_ -> threads.submit(() -> writeUntil(done, other)))
+                    .toList();
+            try {
+                admin(cluster, random.nextInt(3)).remove(admin(cluster, target).id());
+                cluster.member(target).wipe();
+                new AdminClient(other).add(cluster.member(target).peerUrl(), false);
+                cluster.firewall().delay(target, cluster.leader(), Duration.ofMillis(30));
+                cluster.rejoin(target);
+                assertWritable(cluster.member(target));
+            } finally {
+                done.set(true);
+            }
+            for (Future<?> writer : writers) {
+                writer.get();
+            }
+        }
+    }
+
+    private static void writeUntil(AtomicBoolean done, LocalMember member) {
+        try (TextClient client = new TextClient(member)) {
+            while (!done.get()) {
+                client.put("load", "x".repeat(1000));
+            }
+        }
+    }
+}

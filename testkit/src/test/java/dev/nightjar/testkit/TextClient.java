@@ -1,0 +1,123 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.testkit;
+
+import com.google.common.util.concurrent.ListenableFuture;
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.ClusterGrpc;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.etcdserverpb.MemberAddRequest;
+import dev.nightjar.api.etcdserverpb.MemberListRequest;
+import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
+import dev.nightjar.api.etcdserverpb.MemberUpdateRequest;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.RangeResponse;
+import io.grpc.ManagedChannel;
+import io.grpc.netty.NettyChannelBuilder;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/** A client of one member that knows texts only. Any thread. */
+final class TextClient implements AutoCloseable {
+    private static final long LIMIT_SECONDS = 60;
+
+    private final ManagedChannel channel;
+
+    TextClient(LocalMember member) {
+        channel = NettyChannelBuilder.forTarget(member.endpoint().substring("http://".length()))
+                .usePlaintext()
+                .build();
+    }
+
+    private KVGrpc.KVBlockingStub kv() {
+        return KVGrpc.newBlockingStub(channel).withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS);
+    }
+
+    void put(String key, String value) {
+        var _ = kv().put(PutRequest.newBuilder()
+                .setKey(ByteString.copyFromUtf8(key))
+                .setValue(ByteString.copyFromUtf8(value))
+                .build());
+    }
+
+    /** Has the cluster take in a learner. */
+    void add(String peerUrl) {
+        var _ = cluster()
+                .memberAdd(MemberAddRequest.newBuilder()
+                        .addPeerURLs(peerUrl)
+                        .setIsLearner(true)
+                        .build());
+    }
+
+    private ClusterGrpc.ClusterBlockingStub cluster() {
+        return ClusterGrpc.newBlockingStub(channel).withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS);
+    }
+
+    private long idOf(LocalMember member) {
+        return cluster().memberList(MemberListRequest.getDefaultInstance()).getMembersList().stream()
+                .filter(listed -> listed.getPeerURLsList().contains(member.peerUrl()))
+                .findFirst()
+                .orElseThrow()
+                .getID();
+    }
+
+    /** What the members call themselves; empty for one that has never served. */
+    List<String> names() {
+        return cluster().memberList(MemberListRequest.getDefaultInstance()).getMembersList().stream()
+                .map(Member::getName)
+                .toList();
+    }
+
+    /** Has the cluster remove a member. */
+    void remove(LocalMember member) {
+        var _ = cluster()
+                .memberRemove(
+                        MemberRemoveRequest.newBuilder().setID(idOf(member)).build());
+    }
+
+    /** Tells the cluster another address of a member. */
+    void update(LocalMember member, String peerUrl) {
+        var _ = cluster()
+                .memberUpdate(MemberUpdateRequest.newBuilder()
+                        .setID(idOf(member))
+                        .addPeerURLs(peerUrl)
+                        .build());
+    }
+
+    private static RangeRequest read(String key, boolean stale) {
+        return RangeRequest.newBuilder()
+                .setKey(ByteString.copyFromUtf8(key))
+                .setSerializable(stale)
+                .build();
+    }
+
+    static String value(RangeResponse response) {
+        return response.getKvsCount() == 0 ? "" : response.getKvs(0).getValue().toStringUtf8();
+    }
+
+    /** What was written last, empty if there is nothing. */
+    String get(String key) {
+        return value(kv().range(read(key, false)));
+    }
+
+    /** What the member has of it. */
+    String getStale(String key) {
+        return value(kv().range(read(key, true)));
+    }
+
+    /** Begins to ask for what was written last. */
+    ListenableFuture<RangeResponse> ask(String key) {
+        return KVGrpc.newFutureStub(channel)
+                .withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS)
+                .range(read(key, false));
+    }
+
+    @Override
+    public void close() {
+        channel.shutdownNow();
+    }
+}
