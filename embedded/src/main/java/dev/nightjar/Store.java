@@ -1,0 +1,134 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Flow;
+
+/**
+ * The watchable key-value store of a server in this JVM. Thread-safe.
+ *
+ * <p>Requests pass the same validation, authorization, quota and Raft log as those of network clients, without a socket.
+ * They work on every member of a cluster. Reads are linearizable unless they ask otherwise, and a write returns once a
+ * quorum has it on disk. Strings are encoded as UTF-8.
+ *
+ * <p>All methods but {@code watch} block, at most for the {@linkplain Nightjar.Builder#requestTimeout request timeout}.
+ * Each may throw {@link UnavailableException}, {@link AuthException} and {@link InvalidRequestException}.
+ */
+public interface Store {
+    /** Reads one key. */
+    default Optional<KeyValue> get(Bytes key) {
+        return range(KeyRange.of(key)).entries().stream().findFirst();
+    }
+
+    /** Reads one key. */
+    default Optional<KeyValue> get(String key) {
+        return get(Bytes.of(key));
+    }
+
+    /** Reads all keys of a range, in ascending order. */
+    default Result.Range range(KeyRange range) {
+        return range(Op.range(range));
+    }
+
+    /**
+     * Reads keys with options. The whole result is held on the heap, so give a large range a limit.
+     *
+     * @throws CompactedException if the requested revision has been compacted
+     */
+    Result.Range range(Op.Range read);
+
+    /** Sets a key; see {@link #put(Op.Put)}. */
+    default Result.Put put(Bytes key, Bytes value) {
+        return put(Op.put(key, value));
+    }
+
+    /** Sets a key; see {@link #put(Op.Put)}. */
+    default Result.Put put(String key, String value) {
+        return put(Op.put(key, value));
+    }
+
+    /**
+     * Sets a key with options.
+     *
+     * @throws LeaseNotFoundException if the lease does not exist
+     * @throws NoSpaceException if the store is full
+     */
+    Result.Put put(Op.Put write);
+
+    /** Deletes one key, if it exists. */
+    default Result.Delete delete(String key) {
+        return delete(Op.delete(key));
+    }
+
+    /** Deletes all keys of a range, in one revision. */
+    default Result.Delete delete(KeyRange range) {
+        return delete(Op.delete(range));
+    }
+
+    /** Deletes keys with options. */
+    Result.Delete delete(Op.Delete deletion);
+
+    /** Runs a transaction. It throws what its operations throw; a condition that does not hold is not an error. */
+    Result.Txn txn(Op.Txn transaction);
+
+    /**
+     * Discards the history before a revision. Current values stay.
+     *
+     * @throws CompactedException if that has already happened
+     * @throws InvalidRequestException if the revision is in the future
+     */
+    void compact(long revision);
+
+    /**
+     * Creates a lease, which expires unless it is {@linkplain #renewLease renewed}.
+     *
+     * @param ttl rounded up to whole seconds, and to the server's minimum (2 seconds by default)
+     * @throws IllegalArgumentException unless {@code ttl} is positive
+     * @throws NoSpaceException if the store is full
+     */
+    Lease grantLease(Duration ttl);
+
+    /**
+     * Restarts the time to live of a lease, once. To keep a lease, call this about three times per time to live.
+     *
+     * @throws LeaseNotFoundException if the lease has ended
+     */
+    Lease renewLease(long id);
+
+    /**
+     * Ends a lease and deletes its keys.
+     *
+     * @throws LeaseNotFoundException if the lease has ended already
+     */
+    void revokeLease(long id);
+
+    /** Returns a lease with its keys, or nothing if it has ended. */
+    Optional<Lease> lease(long id);
+
+    /** Returns the ids of all leases. */
+    List<Long> leaseIds();
+
+    /**
+     * Watches a key range.
+     *
+     * <p>Events arrive in revision order, each exactly once; the events of one transaction arrive in one batch. Without
+     * a start revision, a subscriber gets every write that begins after {@code subscribe} returns. A subscriber that
+     * does not request more costs constant memory and delays nobody: it later catches up from the history on disk.
+     * Subscribers are called on callback threads, which they may block.
+     *
+     * <p>A watch follows this member. While the member is cut off from the cluster, the watch is silent.
+     *
+     * @return a cold publisher that never completes normally. It fails with {@link CompactedException} if history that
+     *     the subscriber still needs is gone, {@link AuthException}, {@link InvalidRequestException}, or {@link
+     *     UnavailableException} when the server stops
+     */
+    Flow.Publisher<WatchBatch> watch(Watch watch);
+
+    /** Like {@link #watch(Watch)}, with a listener that gets the next batch when it returns from the previous one. */
+    WatchListener.Registration watch(Watch watch, WatchListener listener);
+}
