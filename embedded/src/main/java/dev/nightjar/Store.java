@@ -16,7 +16,7 @@ import java.util.concurrent.Flow;
  * They work on every member of a cluster. Reads are linearizable unless they ask otherwise, and a write returns once a
  * quorum has it on disk. Strings are encoded as UTF-8.
  *
- * <p>All methods but {@code watch} block, at most for the {@linkplain Nightjar.Builder#requestTimeout request timeout}.
+ * <p>Methods block, at most for the {@linkplain Nightjar.Builder#requestTimeout request timeout}.
  * Each may throw {@link UnavailableException}, {@link AuthException} and {@link InvalidRequestException}.
  */
 public interface Store {
@@ -119,7 +119,8 @@ public interface Store {
      * <p>Events arrive in revision order, each exactly once; the events of one transaction arrive in one batch. Without
      * a start revision, a subscriber gets every write that begins after {@code subscribe} returns. A subscriber that
      * does not request more costs constant memory and delays nobody: it later catches up from the history on disk.
-     * Subscribers are called on callback threads, which they may block.
+     * {@code subscribe} blocks until the watch is registered and calls {@code onSubscribe} itself. Batches are delivered on
+     * callback threads, which a subscriber may block.
      *
      * <p>A watch follows this member. While the member is cut off from the cluster, the watch is silent.
      *
@@ -129,6 +130,9 @@ public interface Store {
      */
     Flow.Publisher<WatchBatch> watch(Watch watch);
 
-    /** Like {@link #watch(Watch)}, with a listener that gets the next batch when it returns from the previous one. */
+    /**
+     * Like {@link #watch(Watch)}, with a listener that gets the next batch when it returns from the previous one. Returns
+     * once the watch is registered, and throws if it is rejected. Compaction is always reported to the listener.
+     */
     WatchListener.Registration watch(Watch watch, WatchListener listener);
 }

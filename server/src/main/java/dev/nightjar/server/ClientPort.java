@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server;
 
+import dev.nightjar.wire.InProcessChannel;
 import dev.nightjar.api.etcdserverpb.AuthGrpc;
 import dev.nightjar.api.etcdserverpb.ClusterGrpc;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
@@ -76,8 +77,9 @@ final class ClientPort {
      *
      * @param grpc for gRPC, and for HTTP unless that is apart
      * @param http for HTTP alone; listens nowhere unless that was asked for
+     * @param inProcess for callers in this JVM
      */
-    record Opened(WireServer grpc, WireServer http) {}
+    record Opened(WireServer grpc, WireServer http, InProcessChannel inProcess) {}
 
     static Opened open(ServerConfig config, Node node, EventLoops loops, HeaderWriter headers, Outside outside)
             throws StartFailure {
@@ -138,7 +140,9 @@ final class ClientPort {
         }
         WireServer http = HttpPort.open(config, loops, httpUrls, pages, outside.budget());
         try {
-            return new Opened(builder.start(), http);
+            var inProcess =
+                    new InProcessChannel(handlers, loops, outside.wire(), outside.budget(), requests.maxMessageBytes());
+            return new Opened(builder.start(), http, inProcess);
         } catch (ListenException e) {
             http.stopListening();
             throw new StartFailure(String.valueOf(e.getMessage()), e);

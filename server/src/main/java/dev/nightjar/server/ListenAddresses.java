@@ -71,6 +71,19 @@ final class ListenAddresses {
         return places;
     }
 
+    /** Replaces port 0 in advertised URLs by the port that was bound for their scheme. */
+    static List<ServerUrl> advertised(List<ServerUrl> configured, List<ServerUrl> bound) {
+        List<ServerUrl> urls = new ArrayList<>();
+        for (ServerUrl url : configured) {
+            int port = url.port();
+            for (ServerUrl listener : bound) {
+                port = port == 0 && listener.scheme() == url.scheme() ? listener.port() : port;
+            }
+            urls.add(url.scheme().local() ? url : new ServerUrl(url.scheme(), url.host(), port, url.path()));
+        }
+        return urls;
+    }
+
     /**
      * The URLs with the ports that are really listened on, in the same order.
      *

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server;
 
+import dev.nightjar.wire.InProcessChannel;
 import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.server.bootstrap.Bootstrap;
@@ -171,7 +172,7 @@ public final class NightjarServer implements AutoCloseable {
             RequestBudget budget = ClientPort.budget(config, metrics);
             WireServer metricsPort = HttpPort.open(config, loops, config.http().metricsUrls(), monitoring, budget);
             undo.push(metricsPort::stopListening);
-            awaitPublished(node);
+            awaitPublished(node, config.client().advertiseUrls());
             addresses.connectWith(node.handshake());
             HeaderWriter headers = new HeaderWriter(
                     node.identity().clusterId(), node.identity().memberId().value(), node::term);
@@ -192,7 +193,24 @@ public final class NightjarServer implements AutoCloseable {
                             budget));
             StartDefragmentation.begin(node, config.storage().startDefragMegabytes());
             undo.clear();
-            return new NightjarServer(config, loops, node, new Ports(clients, metricsPort, calls, traces, peers));
+            return new NightjarServer(config, loops, node, new Ports(clients, metricsPort, calls, traces, peers))
+                    .advertiseBoundPorts();
+        } finally {
+            runUninterrupted(undo);
+        }
+    }
+
+    /** Port 0 is resolved only when the client port opens, which is after the member has published itself. */
+    private NightjarServer advertiseBoundPorts() throws StartFailure {
+        List<ServerUrl> configured = config.client().advertiseUrls();
+        List<ServerUrl> resolved = ListenAddresses.advertised(configured, clientUrls());
+        Deque<Runnable> undo = new ArrayDeque<>(List.of(this::abort));
+        try {
+            if (!resolved.equals(configured)) {
+                awaitPublished(node, resolved);
+            }
+            undo.clear();
+            return this;
         } finally {
             runUninterrupted(undo);
         }
@@ -288,9 +306,9 @@ public final class NightjarServer implements AutoCloseable {
     }
 
     /** A member serves once it has told all others its name and addresses, which needs a leader and a quorum. */
-    private static void awaitPublished(Node node) throws StartFailure {
+    private static void awaitPublished(Node node, List<ServerUrl> clientUrls) throws StartFailure {
         try {
-            CompletableFuture.anyOf(node.publishSelf(), node.stopped()).get();
+            CompletableFuture.anyOf(node.publishSelf(ServerUrl.texts(clientUrls)), node.stopped()).get();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new StartFailure("interrupted while waiting for a leader", e);
@@ -311,6 +329,16 @@ public final class NightjarServer implements AutoCloseable {
     /** Where clients are served, with the real ports. */
     public List<SocketAddress> clientAddresses() {
         return ports.clients().grpc().addresses();
+    }
+
+    /** Returns a channel to all services, for callers in this JVM. Its calls fail once the server closes. */
+    public InProcessChannel inProcess() {
+        return ports.clients().inProcess();
+    }
+
+    /** Returns the oldest revision that this member can still read; 0 or less before the first compaction. */
+    public long compactedRevision() {
+        return node.store().compactedRevision();
     }
 
     /** This member's id in its text form. */
@@ -383,6 +411,7 @@ public final class NightjarServer implements AutoCloseable {
         }
         try {
             node.stopWaiting();
+            inProcess().close();
             leaveClients.run();
             ports.metrics().shutdown(Duration.ZERO).join();
             ports.traces().close();

@@ -41,7 +41,7 @@ public interface CallConnection {
     /** What all calls of this connection share under a key; made by the first one that asks. */
     <T> T ofConnection(AttributeKey<T> key, Supplier<T> first);
 
-    /** An empty direct buffer for what is sent. */
+    /** An empty buffer for what is sent; direct if the call has a socket. */
     ByteBuf buffer(int initialCapacity);
 
     /**

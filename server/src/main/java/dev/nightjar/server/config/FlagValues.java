@@ -24,7 +24,7 @@ final class FlagValues {
                 throw new ConfigException("flag provided but not defined: -" + entry.getKey());
             }
             try {
-                values.set(flag, entry.getValue());
+                values.set.put(flag, flag.type().parse(entry.getValue())); // an empty list of URLs stays empty
             } catch (ConfigException e) {
                 throw new ConfigException(
                         "invalid value \"" + entry.getValue() + "\" for flag -" + flag.name() + ": " + e.getMessage());

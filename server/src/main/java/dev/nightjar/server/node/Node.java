@@ -131,11 +131,15 @@ public final class Node implements AutoCloseable {
     /**
      * Tells all members this member's name and addresses, once there is a leader; completes when that is replicated
      * and, unless it is a learner, its vote counts. Tries again until then.
+     *
+     * @param clientUrls to advertise
      */
     @SuppressWarnings("FutureReturnValueIgnored") // the callback is the whole reaction
-    public CompletableFuture<Void> publishSelf() {
+    public CompletableFuture<Void> publishSelf(List<String> clientUrls) {
         Member told = parts.settings.self().toBuilder()
                 .setID(identity().memberId().value())
+                .clearClientURLs()
+                .addAllClientURLs(clientUrls)
                 .build();
         SelfPublication self = new SelfPublication(
                 told,

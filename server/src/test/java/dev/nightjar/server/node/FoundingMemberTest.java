@@ -58,7 +58,7 @@ final class FoundingMemberTest {
                         NodeObservers.NONE)) {
             assertThat(node.identity()).isEqualTo(SELF);
             assertThat(node.members().all()).containsAll(MEMBERS);
-            node.publishSelf().get();
+            node.publishSelf(List.of()).get();
             assertThat(node.members().all()).isEqualTo(MEMBERS);
         }
     }

@@ -80,7 +80,7 @@ final class NodeTest {
                 own,
                 PeerNetwork.none(),
                 NodeObservers.NONE);
-        node.publishSelf().get();
+        node.publishSelf(List.of()).get();
         return node;
     }
 

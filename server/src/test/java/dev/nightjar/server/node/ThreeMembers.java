@@ -42,7 +42,7 @@ public final class ThreeMembers implements AutoCloseable {
             start(member);
         }
         for (MemberId member : ALL) {
-            node(member).publishSelf().join();
+            node(member).publishSelf(List.of()).join();
         }
     }
 

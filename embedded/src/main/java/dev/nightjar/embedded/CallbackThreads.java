@@ -1,0 +1,69 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.embedded;
+
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * Runs user callbacks. The pool grows when all threads are busy, so a callback that blocks delays no other one. It uses
+ * platform threads, because the JDK's scheduler for virtual threads would outlive the server. Thread-safe.
+ */
+final class CallbackThreads implements Executor {
+    private static final long IDLE_SECONDS = 10;
+    private static final long CLOSE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    private final Set<Thread> threads = ConcurrentHashMap.newKeySet();
+    private final AtomicInteger nextNumber = new AtomicInteger();
+    private final ThreadPoolExecutor pool = new ThreadPoolExecutor(
+            0, Integer.MAX_VALUE, IDLE_SECONDS, TimeUnit.SECONDS, new SynchronousQueue<>(), this::newThread);
+
+    private Thread newThread(Runnable worker) {
+        threads.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
+        Thread thread = new Thread(worker, "nightjar-callback-" + nextNumber.getAndIncrement());
+        thread.setDaemon(true);
+        threads.add(thread);
+        return thread;
+    }
+
+    @Override
+    public void execute(Runnable task) {
+        pool.execute(task);
+    }
+
+    /**
+     * Ends the threads: waits for running callbacks, interrupts those that take too long, and waits once more. Called
+     * from a callback, it does not wait. Later tasks still run, so that a late subscriber gets its error.
+     */
+    void close() {
+        pool.setKeepAliveTime(1, TimeUnit.NANOSECONDS);
+        if (!threads.contains(Thread.currentThread()) && !join()) {
+            threads.forEach(Thread::interrupt);
+            boolean unused = join();
+        }
+    }
+
+    private boolean join() {
+        long deadline = System.nanoTime() + CLOSE_TIMEOUT_NANOS;
+        boolean interrupted = Thread.interrupted();
+        try {
+            for (Thread thread : List.copyOf(threads)) {
+                TimeUnit.NANOSECONDS.timedJoin(thread, deadline - System.nanoTime());
+            }
+        } catch (InterruptedException e) {
+            interrupted = true;
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+        return threads.stream().noneMatch(Thread::isAlive);
+    }
+}

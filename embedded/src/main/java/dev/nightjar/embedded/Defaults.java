@@ -1,0 +1,73 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.embedded;
+
+import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.config.ServerUrl;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+
+/** The defaults in which an embedded server differs from the command line: it takes no well-known port. Stateless. */
+final class Defaults {
+    private static final String LISTEN_CLIENTS = "listen-client-urls";
+    private static final String LISTEN_PEERS = "listen-peer-urls";
+    private static final String ADVERTISE_PEERS = "initial-advertise-peer-urls";
+
+    private Defaults() {}
+
+    /** Completes the user's flags and checks them. */
+    static ServerConfig apply(Map<String, String> given) throws ConfigException, IOException {
+        for (String name : List.of("config-file", "version")) {
+            if (given.containsKey(name)) {
+                throw new ConfigException("the flag -" + name + " works only on the command line");
+            }
+        }
+        Map<String, String> flags = new HashMap<>(given);
+        String clients = flags.computeIfAbsent(LISTEN_CLIENTS, name -> "http://127.0.0.1:0");
+        flags.putIfAbsent("advertise-client-urls", clients);
+
+        String listed = ownUrls(flags.getOrDefault("initial-cluster", ""), flags.getOrDefault("name", "default"));
+        String peers = withFreePorts(flags.getOrDefault(LISTEN_PEERS, flags.getOrDefault(ADVERTISE_PEERS, listed)));
+        flags.put(LISTEN_PEERS, peers);
+        if (!peers.isEmpty()) {
+            flags.putIfAbsent(ADVERTISE_PEERS, listed.isEmpty() ? peers : listed);
+        }
+        return ServerConfig.of(flags);
+    }
+
+    /** Returns the URLs of one member in a list of the form {@code a=url,b=url}. */
+    private static String ownUrls(String initialCluster, String name) {
+        return Arrays.stream(initialCluster.split(",", -1))
+                .filter(entry -> entry.startsWith(name + "="))
+                .map(entry -> entry.substring(name.length() + 1))
+                .collect(Collectors.joining(","));
+    }
+
+    /** A member's id derives from its peer URLs, so port 0 has to be resolved before the member is created. */
+    private static String withFreePorts(String urls) throws ConfigException, IOException {
+        if (urls.isEmpty()) {
+            return urls;
+        }
+        List<ServerUrl> resolved = new ArrayList<>();
+        for (ServerUrl url : ServerUrl.parseList(urls)) {
+            if (url.scheme().local() || url.port() != 0) {
+                resolved.add(url);
+                continue;
+            }
+            try (ServerSocket probe = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+                resolved.add(new ServerUrl(url.scheme(), url.host(), probe.getLocalPort(), url.path()));
+            }
+        }
+        return ServerUrl.join(resolved);
+    }
+}

@@ -1,0 +1,239 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.embedded;
+
+import dev.nightjar.server.node.MemberRemovedException;
+import dev.nightjar.InvalidRequestException;
+import dev.nightjar.Member;
+import dev.nightjar.Nightjar;
+import dev.nightjar.NightjarException;
+import dev.nightjar.StartException;
+import dev.nightjar.Store;
+import dev.nightjar.api.etcdserverpb.ClusterGrpc;
+import dev.nightjar.api.etcdserverpb.MemberAddRequest;
+import dev.nightjar.api.etcdserverpb.MemberListRequest;
+import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
+import dev.nightjar.server.NightjarServer;
+import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.config.ServerUrl;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The life cycle of an embedded server. Thread-safe. */
+public final class EmbeddedServer implements Nightjar {
+    private static final Logger LOG = LoggerFactory.getLogger(EmbeddedServer.class);
+    private static final String DATA_DIR = "data-dir";
+
+    private final NightjarServer server;
+    private final Path directory;
+    private final boolean temporary;
+    private final Rpc rpc;
+    private final InProcessStore store;
+    private final CompletableFuture<Void> stopped = new CompletableFuture<>();
+    private volatile @Nullable NightjarException failure;
+
+    /** Guarded by this. */
+    private boolean closed;
+
+    private EmbeddedServer(NightjarServer server, Path directory, boolean temporary, Duration requestTimeout) {
+        this.server = server;
+        this.directory = directory;
+        this.temporary = temporary;
+        rpc = new Rpc(() -> server, null, requestTimeout);
+        store = new InProcessStore(() -> server, null, requestTimeout);
+    }
+
+    /** Implements {@link Nightjar.Builder#start}. */
+    public static Nightjar start(Map<String, String> flags, Duration startTimeout, Duration requestTimeout) {
+        Path temporary = null;
+        try {
+            Map<String, String> all = new HashMap<>(flags);
+            if (!all.containsKey(DATA_DIR)) {
+                temporary = Files.createTempDirectory("nightjar-");
+                all.put(DATA_DIR, temporary.toString());
+            }
+            ServerConfig config = Defaults.apply(all);
+            NightjarServer server = TimedStart.start(config, startTimeout);
+            var embedded = new EmbeddedServer(server, config.member().dataDir(), temporary != null, requestTimeout);
+            temporary = null;
+            var unused = server.stopped().thenAccept(embedded::closeAfterFailure);
+            LOG.info(
+                    "Nightjar member {} ({}) is ready: endpoints={} data-dir={}",
+                    config.member().name(),
+                    server.memberId(),
+                    embedded.endpoints(),
+                    embedded.dataDirectory());
+            return embedded;
+        } catch (ConfigException | IOException e) {
+            throw new StartException(e instanceof IOException ? e.toString() : String.valueOf(e.getMessage()), e);
+        } finally {
+            if (temporary != null) {
+                delete(temporary);
+            }
+        }
+    }
+
+    /** Runs on one of the server's threads, which must not wait for their own end. */
+    private synchronized void closeAfterFailure(Throwable cause) {
+        if (closed) {
+            return;
+        }
+        if (cause instanceof MemberRemovedException) {
+            LOG.warn("Nightjar member {} was removed from its cluster and stops", memberId());
+        } else {
+            LOG.error("Nightjar member {} has failed and stops", memberId(), cause);
+        }
+        failure = new NightjarException(String.valueOf(cause.getMessage()), cause);
+        Thread thread = new Thread(this::close, "nightjar-stop");
+        thread.setDaemon(true);
+        thread.start();
+    }
+
+    @Override
+    public List<URI> endpoints() {
+        return uris(server.clientUrls());
+    }
+
+    @Override
+    public List<URI> peerEndpoints() {
+        return uris(server.peerUrls());
+    }
+
+    /** Clients cannot connect to a wildcard address, so it becomes the loopback address. */
+    private static List<URI> uris(List<ServerUrl> urls) {
+        return urls.stream()
+                .map(url -> url.toString().replace("//0.0.0.0:", "//127.0.0.1:").replace("//[::]:", "//[::1]:"))
+                .map(URI::create)
+                .toList();
+    }
+
+    @Override
+    public Path dataDirectory() {
+        return directory;
+    }
+
+    @Override
+    public Store store() {
+        return store;
+    }
+
+    @Override
+    public Store store(String user, String password) {
+        return store.as(new InProcessStore.Login(
+                Objects.requireNonNull(user, "user"), Objects.requireNonNull(password, "password")));
+    }
+
+    @Override
+    public String memberId() {
+        return server.memberId();
+    }
+
+    @Override
+    public boolean isLeader() {
+        return !stopped.isDone() && server.leadingTerm() > 0;
+    }
+
+    @Override
+    public List<Member> members() {
+        var request = MemberListRequest.newBuilder().setLinearizable(true).build();
+        return convert(rpc.call(ClusterGrpc.getMemberListMethod(), request).getMembersList());
+    }
+
+    @Override
+    public List<Member> addMember(URI peerUrl) {
+        if (server.peerUrls().isEmpty()) {
+            throw new InvalidRequestException("this member has no peer port; start it with Builder.peerUrls");
+        }
+        var request =
+                MemberAddRequest.newBuilder().addPeerURLs(peerUrl.toString()).build();
+        return convert(rpc.call(ClusterGrpc.getMemberAddMethod(), request).getMembersList());
+    }
+
+    @Override
+    public void removeMember(String id) {
+        long number;
+        try {
+            number = Long.parseUnsignedLong(id, 16);
+        } catch (NumberFormatException e) {
+            throw new InvalidRequestException("not a hexadecimal member id: " + id);
+        }
+        rpc.call(
+                ClusterGrpc.getMemberRemoveMethod(),
+                MemberRemoveRequest.newBuilder().setID(number).build());
+    }
+
+    private static List<Member> convert(List<dev.nightjar.api.etcdserverpb.Member> members) {
+        return members.stream()
+                .map(member -> new Member(
+                        Long.toHexString(member.getID()),
+                        member.getName(),
+                        member.getPeerURLsList().stream().map(URI::create).toList(),
+                        member.getClientURLsList().stream().map(URI::create).toList(),
+                        member.getIsLearner()))
+                .toList();
+    }
+
+    @Override
+    public CompletionStage<Void> stopped() {
+        return stopped.minimalCompletionStage();
+    }
+
+    @Override
+    public void close() {
+        boolean first;
+        synchronized (this) {
+            first = !closed;
+            closed = true;
+        }
+        server.close();
+        if (temporary) {
+            delete(directory);
+        }
+        store.close();
+        if (first) {
+            LOG.info("Nightjar member {} has stopped", memberId());
+        }
+        if (failure == null) {
+            stopped.complete(null);
+        } else {
+            stopped.completeExceptionally(failure);
+        }
+    }
+
+    /** Synchronized, because several threads may close a server at once. */
+    private static synchronized void delete(Path directory) {
+        if (Files.notExists(directory)) {
+            return;
+        }
+        try (Stream<Path> files = Files.walk(directory)) {
+            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+                Files.delete(file);
+            }
+        } catch (IOException | UncheckedIOException e) {
+            LOG.warn("could not delete the temporary directory {}", directory, e);
+        }
+    }
+
+    @Override
+    public String toString() {
+        return "Nightjar[member=" + memberId() + ", endpoints=" + endpoints() + "]";
+    }
+}

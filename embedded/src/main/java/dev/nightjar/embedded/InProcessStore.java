@@ -1,0 +1,180 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.embedded;
+
+import dev.nightjar.Lease;
+import dev.nightjar.NightjarException;
+import dev.nightjar.Op;
+import dev.nightjar.Result;
+import dev.nightjar.Store;
+import dev.nightjar.Watch;
+import dev.nightjar.WatchBatch;
+import dev.nightjar.WatchListener;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
+import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
+import dev.nightjar.api.etcdserverpb.LeaseGrpc;
+import dev.nightjar.api.etcdserverpb.LeaseKeepAliveRequest;
+import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
+import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
+import dev.nightjar.api.etcdserverpb.LeaseStatus;
+import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveRequest;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.server.NightjarServer;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.Flow;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** A {@link Store} that calls the server's gRPC handlers through its in-process channel. Thread-safe. */
+public final class InProcessStore implements Store, AutoCloseable {
+    /** The credentials of a user. */
+    public record Login(String user, String password) {
+        @Override
+        public String toString() {
+            return user;
+        }
+    }
+
+    private final Rpc rpc;
+    private final CallbackThreads callbacks;
+
+    /** Creates a store; see {@link Rpc#Rpc} for the parameters. */
+    public InProcessStore(Supplier<NightjarServer> server, @Nullable Login login, Duration timeout) {
+        this(new Rpc(server, login, timeout), new CallbackThreads());
+    }
+
+    private InProcessStore(Rpc rpc, CallbackThreads callbacks) {
+        this.rpc = rpc;
+        this.callbacks = callbacks;
+    }
+
+    /** Returns a view with other credentials, which shares the callback threads of this store. */
+    public Store as(Login login) {
+        return new InProcessStore(rpc.as(login), callbacks);
+    }
+
+    @Override
+    public Result.Range range(Op.Range read) {
+        var response = rpc.call(KVGrpc.getRangeMethod(), Messages.request(read));
+        return Messages.result(response, response.getHeader().getRevision());
+    }
+
+    @Override
+    public Result.Put put(Op.Put write) {
+        var response = rpc.call(KVGrpc.getPutMethod(), Messages.request(write));
+        return Messages.result(response, response.getHeader().getRevision());
+    }
+
+    @Override
+    public Result.Delete delete(Op.Delete deletion) {
+        var response = rpc.call(KVGrpc.getDeleteRangeMethod(), Messages.request(deletion));
+        return Messages.result(response, response.getHeader().getRevision());
+    }
+
+    @Override
+    public Result.Txn txn(Op.Txn transaction) {
+        var response = rpc.call(KVGrpc.getTxnMethod(), Messages.request(transaction));
+        return Messages.result(response, response.getHeader().getRevision());
+    }
+
+    @Override
+    public void compact(long revision) {
+        rpc.call(
+                KVGrpc.getCompactMethod(),
+                CompactionRequest.newBuilder().setRevision(revision).build());
+    }
+
+    @Override
+    public Lease grantLease(Duration ttl) {
+        if (ttl.isNegative() || ttl.isZero()) {
+            throw new IllegalArgumentException("the time to live is not positive: " + ttl);
+        }
+        long seconds = Math.max(ttl.getSeconds(), ttl.getSeconds() + Integer.signum(ttl.getNano())); // may overflow
+        var response = rpc.call(
+                LeaseGrpc.getLeaseGrantMethod(),
+                LeaseGrantRequest.newBuilder().setTTL(seconds).build());
+        return fresh(response.getID(), response.getTTL());
+    }
+
+    @Override
+    public Lease renewLease(long id) {
+        var response = rpc.call(
+                LeaseGrpc.getLeaseKeepAliveMethod(),
+                LeaseKeepAliveRequest.newBuilder().setID(id).build());
+        if (response.getTTL() <= 0) {
+            throw Errors.of(ApiError.LEASE_NOT_FOUND);
+        }
+        return fresh(id, response.getTTL());
+    }
+
+    private static Lease fresh(long id, long ttlSeconds) {
+        return new Lease(id, Duration.ofSeconds(ttlSeconds), Duration.ofSeconds(ttlSeconds), List.of());
+    }
+
+    @Override
+    public void revokeLease(long id) {
+        rpc.call(
+                LeaseGrpc.getLeaseRevokeMethod(),
+                LeaseRevokeRequest.newBuilder().setID(id).build());
+    }
+
+    @Override
+    public Optional<Lease> lease(long id) {
+        var response = rpc.call(
+                LeaseGrpc.getLeaseTimeToLiveMethod(),
+                LeaseTimeToLiveRequest.newBuilder().setID(id).setKeys(true).build());
+        if (response.getGrantedTTL() == 0) {
+            return Optional.empty();
+        }
+        return Optional.of(new Lease(
+                id,
+                Duration.ofSeconds(response.getGrantedTTL()),
+                Duration.ofSeconds(Math.max(0, response.getTTL())),
+                response.getKeysList().stream().map(Messages::bytes).toList()));
+    }
+
+    @Override
+    public List<Long> leaseIds() {
+        return rpc.call(LeaseGrpc.getLeaseLeasesMethod(), LeaseLeasesRequest.getDefaultInstance())
+                .getLeasesList()
+                .stream()
+                .map(LeaseStatus::getID)
+                .toList();
+    }
+
+    @Override
+    public Flow.Publisher<WatchBatch> watch(Watch watch) {
+        Objects.requireNonNull(watch, "watch");
+        return subscriber -> {
+            Objects.requireNonNull(subscriber, "subscriber");
+            WatchSubscription subscription;
+            try {
+                subscription = WatchSubscription.open(rpc, watch, subscriber, callbacks);
+            } catch (NightjarException e) {
+                WatchSubscription.reject(subscriber, e);
+                return;
+            }
+            subscription.start();
+        };
+    }
+
+    @Override
+    public WatchListener.Registration watch(Watch watch, WatchListener listener) {
+        WatchSubscription subscription =
+                WatchSubscription.open(rpc, watch, new ListenerSubscriber(watch, listener), callbacks);
+        subscription.start();
+        return subscription::cancel;
+    }
+
+    /** Ends the callback threads. Close the server first, so that the watches have got their errors. */
+    @Override
+    public void close() {
+        callbacks.close();
+    }
+}

@@ -1,0 +1,183 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.URI;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class NightjarTest {
+    @TempDir
+    Path directory;
+
+    @Test
+    void starts_without_settings_and_deletes_its_data() {
+        Nightjar.Builder builder = Nightjar.builder();
+        Nightjar first = builder.start();
+        try (first;
+                Nightjar second = builder.start()) {
+            assertThat(first.endpoints()).singleElement().asString().matches("http://127.0.0.1:[1-9]\\d+");
+            assertThat(first.endpoints()).isNotEqualTo(second.endpoints());
+            assertThat(first.peerEndpoints()).isEmpty();
+            assertThat(first.isLeader()).isTrue();
+            assertThat(first.members()).singleElement().satisfies(member -> {
+                assertThat(member.id()).isEqualTo(first.memberId());
+                assertThat(member.clientUrls()).isEqualTo(first.endpoints());
+            });
+            first.store().put("a", "1");
+            assertThat(second.store().get("a")).isEmpty();
+            assertThat(first.dataDirectory()).isNotEmptyDirectory();
+        }
+        first.close();
+        assertThat(first.dataDirectory()).doesNotExist();
+        assertThat(first.isLeader()).isFalse();
+        assertThat(first.stopped().toCompletableFuture()).isCompleted();
+        assertThatThrownBy(() -> first.store().get("a"))
+                .isInstanceOf(UnavailableException.class)
+                .hasMessage("etcdserver: server stopped");
+    }
+
+    @Test
+    void keeps_data_in_a_given_directory_and_runs_without_ports() {
+        try (Nightjar server = Nightjar.builder().dataDirectory(directory).start()) {
+            server.store().put("a", "1");
+        }
+        try (Nightjar server =
+                Nightjar.builder().dataDirectory(directory).withoutClientPort().start()) {
+            assertThat(server.endpoints()).isEmpty();
+            assertThat(server.members().get(0).clientUrls()).isEmpty();
+            assertThat(server.store().get("a")).isPresent();
+            assertThatThrownBy(() -> server.addMember(URI.create("http://127.0.0.1:1")))
+                    .isInstanceOf(InvalidRequestException.class)
+                    .hasMessageContaining("no peer port");
+        }
+    }
+
+    @Test
+    void a_failed_start_says_why() {
+        assertStartFails(Nightjar.builder().flag("--no-such-flag", "1"), "not defined: -no-such-flag");
+        assertStartFails(Nightjar.builder().flag("max-txn-ops", "many"), "invalid value \"many\"");
+        assertStartFails(Nightjar.builder().flag("config-file", "x.yaml"), "only on the command line");
+        assertStartFails(Nightjar.builder().tls(directory.resolve("no.crt"), directory.resolve("no.key")), "no.crt");
+        try (Nightjar running = Nightjar.builder().dataDirectory(directory).start()) {
+            assertStartFails(Nightjar.builder().dataDirectory(directory), directory.toString());
+            assertStartFails(
+                    Nightjar.builder().clientPort(running.endpoints().get(0).getPort()), "address already in use");
+            assertThat(running.store().put("a", "1").revision()).isEqualTo(2);
+        }
+    }
+
+    private static void assertStartFails(Nightjar.Builder builder, String text) {
+        assertThatThrownBy(builder::start).isInstanceOf(StartException.class).hasMessageContaining(text);
+    }
+
+    @Test
+    void a_start_without_a_quorum_times_out_and_frees_its_port() throws IOException {
+        URI own = freeUrl();
+        Nightjar.Builder builder = Nightjar.builder().name("a").cluster(Map.of("a", own, "b", freeUrl()));
+        assertStartFails(builder.startTimeout(Duration.ofSeconds(1)), "needs a quorum");
+        try (Nightjar next = Nightjar.builder().peerUrls(own).start()) {
+            assertThat(next.peerEndpoints()).containsExactly(own);
+        }
+        Thread.currentThread().interrupt();
+        assertStartFails(builder, "interrupted");
+        assertThat(Thread.interrupted()).isTrue();
+    }
+
+    @Test
+    void history_retention_compacts() throws Exception {
+        try (Nightjar server =
+                Nightjar.builder().historyRetention(Duration.ofMillis(200)).start()) {
+            server.store().put("a", "1");
+            server.store().put("a", "2");
+            assertThatThrownBy(() -> {
+                        while (true) {
+                            server.store().range(Op.get("a").withRevision(2));
+                        }
+                    })
+                    .isInstanceOf(CompactedException.class);
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void joins_and_leaves_a_cluster_without_client_ports() throws Exception {
+        Nightjar.Builder common = Nightjar.builder().withoutClientPort();
+        try (Nightjar first = common.name("a").peerUrls(URI.create("http://127.0.0.1:0")).start()) {
+            first.store().put("before", "1");
+            URI url = freeUrl();
+            assertThat(first.addMember(url)).extracting(Member::name).containsExactlyInAnyOrder("a", "");
+            Map<String, URI> members = Map.of("a", first.peerEndpoints().get(0), "b", url);
+            try (Nightjar second = common.name("b").peerUrls(url).join(members).start()) {
+                assertThat(second.store().get("before")).isPresent();
+                Recorder watch = Recorder.subscribe(second.store(), Watch.key("a")).request(9);
+                first.store().put("a", "1");
+                second.store().put("a", "2");
+                assertThat(watch.take(2)).extracting(Event::revision).containsExactly(3L, 4L);
+
+                removeWhenHealthy(first, second.memberId());
+                assertThat(watch.error.get()).isInstanceOf(UnavailableException.class);
+                assertThatThrownBy(second.stopped().toCompletableFuture()::get)
+                        .hasCauseInstanceOf(NightjarException.class)
+                        .hasMessageContaining("removed");
+            }
+            assertThat(first.members()).extracting(Member::name).containsExactly("a");
+        }
+    }
+
+    private static void removeWhenHealthy(Nightjar server, String id) {
+        while (true) {
+            try {
+                server.removeMember(id);
+                return;
+            } catch (UnavailableException e) {
+                assertThat(e).hasMessageContaining("unhealthy cluster");
+            }
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void bootstraps_a_cluster_and_times_out_without_a_quorum() throws Exception {
+        Map<String, URI> urls = new HashMap<>();
+        List<String> names = List.of("a", "b", "c");
+        for (String name : names) {
+            urls.put(name, freeUrl());
+        }
+        List<CompletableFuture<Nightjar>> starts = names.stream()
+                .map(name -> Nightjar.builder().name(name).cluster(urls).requestTimeout(Duration.ofSeconds(3)))
+                .map(builder -> CompletableFuture.supplyAsync(builder::start, task -> new Thread(task).start()))
+                .toList();
+        try (Nightjar a = starts.get(0).get()) {
+            try (Nightjar b = starts.get(1).get();
+                    Nightjar c = starts.get(2).get()) {
+                b.store().put("a", "1");
+                assertThat(c.store().get("a")).isPresent();
+                assertThat(a.store().get("a")).isPresent();
+            }
+            assertThatThrownBy(() -> a.store().put("a", "2")).isInstanceOf(UnavailableException.class);
+            assertThat(a.store().range(Op.get("a").withSerializable()).count()).isOne();
+        }
+    }
+
+    private static URI freeUrl() throws IOException {
+        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            return URI.create("http://127.0.0.1:" + socket.getLocalPort());
+        }
+    }
+}

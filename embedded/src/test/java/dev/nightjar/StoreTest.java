@@ -1,0 +1,239 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.Compare.Field;
+import dev.nightjar.Compare.Relation;
+import dev.nightjar.Op.Range.Sort;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class StoreTest {
+    private final Nightjar server = Nightjar.builder().fsync(false).start();
+    private final Store store = server.store();
+
+    @AfterEach
+    void close() {
+        server.close();
+    }
+
+    @Test
+    void puts_gets_and_deletes() {
+        assertThat(store.get("a")).isEmpty();
+        assertThat(store.put("a", "1")).isEqualTo(new Result.Put(2, Optional.empty()));
+        KeyValue first = new KeyValue(Bytes.of("a"), Bytes.of("1"), 2, 2, 1, 0);
+        assertThat(store.put(Op.put("a", "2").withPrevious())).isEqualTo(new Result.Put(3, Optional.of(first)));
+        KeyValue second = new KeyValue(Bytes.of("a"), Bytes.of("2"), 2, 3, 2, 0);
+        assertThat(store.get("a")).contains(second);
+        assertThat(store.range(Op.get("a").withRevision(2))).isEqualTo(new Result.Range(3, List.of(first), 1, false));
+        assertThat(store.delete(Op.delete("a").withPrevious())).isEqualTo(new Result.Delete(4, 1, List.of(second)));
+        assertThat(store.delete("a")).isEqualTo(new Result.Delete(4, 0, List.of()));
+    }
+
+    @Test
+    void shares_its_data_with_network_clients() throws IOException {
+        store.put("a", "1");
+        assertThat(Http.post(server, "kv/range", "{\"key\":\"YQ==\"}")).contains("\"value\":\"MQ==\"");
+        Http.post(server, "kv/put", "{\"key\":\"YQ==\",\"value\":\"Mg==\"}");
+        assertThat(store.get("a").orElseThrow().value()).hasToString("2");
+    }
+
+    @Test
+    void ranges_sort_limit_and_count() {
+        store.put("k/b", "3");
+        store.put("k/a", "2");
+        store.put("k/c", "1");
+        store.put("k/a", "2");
+        store.put("l", "outside");
+        Op.Range all = Op.range(KeyRange.prefix("k/"));
+        assertThat(keys(all)).isEqualTo("k/a k/b k/c");
+        assertThat(keys(all.withSerializable().withDescending(Sort.KEY))).isEqualTo("k/c k/b k/a");
+        assertThat(keys(all.withAscending(Sort.VALUE))).isEqualTo("k/c k/a k/b");
+        assertThat(keys(all.withAscending(Sort.CREATE_REVISION))).isEqualTo("k/b k/a k/c");
+        assertThat(keys(all.withAscending(Sort.MOD_REVISION))).isEqualTo("k/b k/c k/a");
+        assertThat(keys(all.withDescending(Sort.VERSION).withLimit(1))).isEqualTo("k/a");
+        assertThat(keys(Op.range(KeyRange.between("k/b", "l")))).isEqualTo("k/b k/c");
+        assertThat(keys(Op.range(KeyRange.all()))).isEqualTo("k/a k/b k/c l");
+        assertThat(store.range(all.withLimit(2)).more()).isTrue();
+        assertThat(store.range(all.withCountOnly())).isEqualTo(new Result.Range(6, List.of(), 3, false));
+        assertThat(store.range(all.withKeysOnly()).entries())
+                .extracting(KeyValue::value)
+                .containsOnly(Bytes.EMPTY);
+    }
+
+    private String keys(Op.Range read) {
+        return String.join(
+                " ",
+                store.range(read).entries().stream()
+                        .map(entry -> entry.key().toString())
+                        .toList());
+    }
+
+    @Test
+    void a_response_that_is_sent_in_chunks_arrives_whole() {
+        List<Bytes> values = IntStream.range(0, 20)
+                .mapToObj(i -> Bytes.of(String.valueOf((char) ('a' + i)).repeat(1 << 20)))
+                .toList();
+        values.forEach(value -> store.put(Bytes.of(value.toString().substring(0, 1)), value));
+        assertThat(store.range(KeyRange.all()).entries().stream().map(KeyValue::value).toList().equals(values))
+                .isTrue();
+        assertThat(store.delete(Op.delete(KeyRange.all()).withPrevious()).previous().size())
+                .isEqualTo(20);
+    }
+
+    @Test
+    void transactions_choose_a_branch_and_nest() {
+        Op.Txn claim = Op.when(Compare.absent("owner"))
+                .then(Op.put("owner", "me"), Op.when(Compare.exists("x")).orElse(Op.delete("y")))
+                .orElse(Op.get("owner"));
+        assertThat(store.txn(claim))
+                .isEqualTo(new Result.Txn(
+                        2,
+                        true,
+                        List.of(
+                                new Result.Put(2, Optional.empty()),
+                                new Result.Txn(2, false, List.of(new Result.Delete(2, 0, List.of()))))));
+        KeyValue owner = store.get("owner").orElseThrow();
+        assertThat(store.txn(claim))
+                .isEqualTo(new Result.Txn(2, false, List.of(new Result.Range(2, List.of(owner), 1, false))));
+    }
+
+    @Test
+    void conditions_compare_each_field() {
+        long lease = store.grantLease(Duration.ofMinutes(5)).id();
+        store.put("other", "");
+        store.put("a", "1");
+        KeyValue old = store.get("a").orElseThrow();
+        store.put(Op.put("a", "2").withLease(lease));
+        KeyRange key = KeyRange.of("a");
+        assertThat(List.of(
+                        Compare.valueIs("a", "2"),
+                        Compare.value(key, Relation.GREATER, Bytes.of("1")),
+                        Compare.number(key, Field.VERSION, Relation.EQUAL, 2),
+                        Compare.number(key, Field.CREATE_REVISION, Relation.EQUAL, 3),
+                        Compare.number(key, Field.MOD_REVISION, Relation.EQUAL, 4),
+                        Compare.number(key, Field.LEASE_ID, Relation.EQUAL, lease),
+                        Compare.number(KeyRange.all(), Field.VERSION, Relation.LESS, 3)))
+                .allMatch(condition -> store.txn(Op.when(condition)).succeeded());
+        assertThat(List.of(
+                        Compare.unchanged(old),
+                        Compare.valueIs("missing", ""),
+                        Compare.number(KeyRange.all(), Field.VERSION, Relation.NOT_EQUAL, 1)))
+                .noneMatch(condition -> store.txn(Op.when(condition)).succeeded());
+    }
+
+    @Test
+    void leases_own_keys_until_they_are_revoked() {
+        Lease lease = store.grantLease(Duration.ofMillis(300_001));
+        assertThat(lease.ttl()).hasSeconds(301);
+        store.put(Op.put("a", "1").withLease(lease.id()));
+        assertThat(store.renewLease(lease.id())).isEqualTo(lease);
+        assertThat(store.lease(lease.id()).orElseThrow().keys()).containsExactly(Bytes.of("a"));
+        assertThat(store.leaseIds()).containsExactly(lease.id());
+
+        store.revokeLease(lease.id());
+        assertThat(store.get("a")).isEmpty();
+        assertThat(store.lease(lease.id())).isEmpty();
+        assertThatThrownBy(() -> store.renewLease(lease.id())).isInstanceOf(LeaseNotFoundException.class);
+        assertThatThrownBy(() -> store.revokeLease(lease.id())).isInstanceOf(LeaseNotFoundException.class);
+        assertThatThrownBy(() -> store.put(Op.put("a", "1").withLease(lease.id())))
+                .isInstanceOf(LeaseNotFoundException.class)
+                .hasMessage("etcdserver: requested lease not found");
+    }
+
+    @Test
+    void invalid_requests_get_the_errors_of_the_network_api() {
+        assertInvalid(() -> store.put("", "x"), "etcdserver: key is not provided");
+        assertInvalid(() -> store.put("a", "x".repeat(1_600_000)), "etcdserver: request is too large");
+        assertInvalid(() -> store.put("a", "x".repeat(3 << 20)), "request is too large");
+        assertInvalid(() -> store.range(Op.get("a").withRevision(9)), "required revision is a future revision");
+        assertInvalid(() -> store.txn(Op.when().then(Op.put("a", "1"), Op.put("a", "2"))), "duplicate key");
+        Op[] many = IntStream.range(0, 129).mapToObj(i -> Op.get("k" + i)).toArray(Op[]::new);
+        assertInvalid(() -> store.txn(Op.when().then(many)), "too many operations");
+        assertInvalid(() -> store.grantLease(Duration.ofSeconds(Long.MAX_VALUE, 1)), "too large lease TTL");
+        assertThat(store.put("a", "1").revision()).isEqualTo(2);
+    }
+
+    private static void assertInvalid(Runnable request, String text) {
+        assertThatThrownBy(request::run)
+                .isInstanceOf(InvalidRequestException.class)
+                .hasMessageContaining(text);
+    }
+
+    @Test
+    void compacted_history_cannot_be_read() {
+        store.put("a", "1");
+        store.compact(store.put("a", "2").revision());
+        assertThatThrownBy(() -> store.range(Op.get("a").withRevision(2)))
+                .isInstanceOfSatisfying(
+                        CompactedException.class,
+                        e -> assertThat(e.compactRevision()).isEqualTo(3));
+        assertThatThrownBy(() -> store.compact(3)).isInstanceOf(CompactedException.class);
+    }
+
+    @Test
+    void the_quota_applies() {
+        try (Nightjar small = Nightjar.builder().quotaBytes(1 << 20).start()) {
+            assertThatThrownBy(() -> IntStream.range(0, 100).forEach(i -> small.store().put("a", "x".repeat(100_000))))
+                    .isInstanceOf(NoSpaceException.class);
+        }
+    }
+
+    @Test
+    void an_interrupt_ends_a_call_and_stays_set() {
+        Lease lease = store.grantLease(Duration.ofMinutes(1));
+        assertThatThrownBy(() -> {
+                    while (true) { // a response may arrive before the caller has to wait
+                        Thread.currentThread().interrupt();
+                        store.renewLease(lease.id());
+                    }
+                })
+                .isInstanceOf(UnavailableException.class);
+        assertThat(Thread.interrupted()).isTrue();
+        assertThat(store.lease(lease.id())).isPresent();
+    }
+
+    @Test
+    void authorization_applies_and_logins_are_renewed() throws Exception {
+        Store early = server.store("reader", "secret");
+        early.put("a", "1");
+        for (String user : List.of("root", "reader")) {
+            Http.post(server, "auth/user/add", "{\"name\":\"%s\",\"password\":\"secret\"}".formatted(user));
+            Http.post(server, "auth/role/add", "{\"name\":\"%s\"}".formatted(user));
+            Http.post(server, "auth/user/grant", "{\"user\":\"%s\",\"role\":\"%s\"}".formatted(user, user));
+        }
+        Http.post(server, "auth/role/grant", "{\"name\":\"reader\",\"perm\":{\"key\":\"YQ==\"}}");
+        Http.post(server, "auth/enable", "{}");
+
+        assertThatThrownBy(() -> store.get("a")).isInstanceOf(AuthException.class);
+        assertThatThrownBy(() -> store.watch(Watch.key("a"), batch -> {})).isInstanceOf(AuthException.class);
+        assertThatThrownBy(() -> server.store("root", "wrong").get("a"))
+                .isInstanceOf(AuthException.class)
+                .hasMessageContaining("invalid user ID or password");
+        assertThat(early.get("a")).isPresent();
+        assertThatThrownBy(() -> early.put("a", "2")).isInstanceOf(AuthException.class);
+        assertThat(Recorder.subscribe(early, Watch.key("b")).error.get()).isInstanceOf(AuthException.class);
+
+        Recorder watch = Recorder.subscribe(server.store("reader", "secret"), Watch.key("a"));
+        Store root = server.store("root", "secret");
+        long lease = root.grantLease(Duration.ofMinutes(1)).id();
+        root.put(Op.put("a", "2").withLease(lease));
+        assertThat(watch.request(1).take(1).get(0).value()).hasToString("2");
+        assertThat(server.store("root", "secret").renewLease(lease).id()).isEqualTo(lease);
+
+        String login = Http.post(server, "auth/authenticate", "{\"name\":\"root\",\"password\":\"secret\"}");
+        String token = login.replaceAll("(?s).*\"token\":\"([^\"]*)\".*", "$1");
+        Http.post(server, "auth/user/changepw", "{\"name\":\"reader\",\"password\":\"secret\"}", token);
+        assertThat(early.get("a")).as("after its token was revoked").isPresent();
+    }
+}

@@ -1,0 +1,254 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class WatchTest {
+    private static final String WATCHERS = "etcd_debugging_mvcc_watcher_total";
+    private static final String SLOW_WATCHERS = "etcd_debugging_mvcc_slow_watcher_total";
+
+    private final Nightjar server = Nightjar.builder()
+            .fsync(false)
+            .flag("watch-progress-notify-interval", "100ms")
+            .start();
+    private final Store store = server.store();
+
+    @AfterEach
+    void close() {
+        server.close();
+    }
+
+    @Test
+    void delivers_the_writes_after_subscribe_with_a_transaction_in_one_batch() throws Exception {
+        store.put("k/a", "0");
+        KeyValue before = store.get("k/a").orElseThrow();
+        Recorder watch = Recorder.subscribe(store, Watch.prefix("k/").withPrevious());
+        store.txn(Op.when().then(Op.put("k/b", "1"), Op.put("other", "1"), Op.delete("k/a")));
+
+        assertThat(watch.request(1).batches.take())
+                .isEqualTo(new WatchBatch(
+                        3,
+                        List.of(
+                                new Event(Event.Type.PUT, store.get("k/b").orElseThrow(), Optional.empty()),
+                                new Event(
+                                        Event.Type.DELETE,
+                                        new KeyValue(Bytes.of("k/a"), Bytes.EMPTY, 0, 3, 0, 0),
+                                        Optional.of(before)))));
+    }
+
+    @Test
+    void replays_history_and_filters() throws Exception {
+        store.put("a", "1");
+        store.delete("a");
+        store.put("a", "2");
+        Watch history = Watch.key("a").withStartRevision(1);
+        assertThat(Recorder.subscribe(store, history.withOnly(Event.Type.PUT)).request(9).take(2))
+                .extracting(Event::revision)
+                .containsExactly(2L, 4L);
+        assertThat(Recorder.subscribe(store, history.withOnly(Event.Type.DELETE)).request(9).take(1))
+                .extracting(Event::revision)
+                .containsExactly(3L);
+    }
+
+    @Test
+    void an_idle_watch_reports_progress_if_it_asks() throws Exception {
+        Recorder watch = Recorder.subscribe(store, Watch.key("a").withProgress()).request(1);
+        assertThat(watch.batches.take()).isEqualTo(new WatchBatch(1, List.of()));
+    }
+
+    @Test
+    void a_subscriber_without_demand_becomes_a_victim_and_catches_up() throws Exception {
+        Recorder idle = Recorder.subscribe(store, Watch.key("a"));
+        Recorder eager = Recorder.subscribe(store, Watch.key("a")).request(Long.MAX_VALUE);
+        for (int i = 0; i < 300; i++) {
+            store.put("a", "x".repeat(10_000));
+        }
+        assertThat(eager.take(300)).hasSize(300);
+        awaitMetric(SLOW_WATCHERS, 1);
+        assertThat(idle.batches).isEmpty();
+
+        long next = 2;
+        while (next < 302) {
+            for (Event event : idle.request(1).batches.take().events()) {
+                assertThat(event.revision()).isEqualTo(next++);
+            }
+            assertThat(idle.batches).isEmpty();
+        }
+        awaitMetric(SLOW_WATCHERS, 0);
+    }
+
+    /** If the events had been buffered for it, the compaction would not matter. */
+    @Test
+    void nothing_is_buffered_for_a_subscriber_without_demand() throws Exception {
+        Recorder idle = Recorder.subscribe(store, Watch.key("a"));
+        store.put("a", "1");
+        store.put("a", "2");
+        awaitMetric(SLOW_WATCHERS, 1);
+        store.compact(3);
+        assertThat(idle.request(1).error.get())
+                .isInstanceOfSatisfying(
+                        CompactedException.class,
+                        e -> assertThat(e.compactRevision()).isEqualTo(3));
+        assertThat(idle.batches).isEmpty();
+    }
+
+    @Test
+    void a_blocked_listener_becomes_a_victim_and_delays_nobody() throws Exception {
+        Semaphore gate = new Semaphore(0);
+        BlockingQueue<Long> revisions = new LinkedBlockingQueue<>();
+        store.watch(Watch.key("a"), batch -> {
+            gate.acquireUninterruptibly();
+            batch.events().forEach(event -> revisions.add(event.revision()));
+        });
+        Recorder other = Recorder.subscribe(store, Watch.key("a")).request(Long.MAX_VALUE);
+        for (int i = 0; i < 100; i++) {
+            store.put("a", "x".repeat(10_000));
+        }
+        assertThat(other.take(100)).hasSize(100);
+        awaitMetric(SLOW_WATCHERS, 1);
+
+        gate.release(100);
+        for (long revision = 2; revision < 102; revision++) {
+            assertThat(revisions.take()).isEqualTo(revision);
+        }
+    }
+
+    @Test
+    void a_huge_revision_arrives_in_one_batch() throws Exception {
+        for (int i = 0; i < 24; i++) {
+            store.put("k" + i, "x".repeat(1 << 20));
+        }
+        Recorder watch = Recorder.subscribe(store, Watch.prefix("k").withPrevious());
+        store.delete(KeyRange.all());
+        store.put("k", "after");
+        assertThat(watch.request(1).batches.take().events().stream()
+                        .map(event -> event.previous().orElseThrow().value().size()))
+                .hasSize(24)
+                .containsOnly(1 << 20);
+        assertThat(watch.request(1).take(1).get(0).value()).hasToString("after");
+    }
+
+    @Test
+    void a_listener_runs_on_a_callback_thread_and_may_use_the_store() throws Exception {
+        CompletableFuture<String> thread = new CompletableFuture<>();
+        store.watch(Watch.key("ping"), batch -> {
+            store.put("pong", "1");
+            thread.complete(Thread.currentThread().getName());
+        });
+        store.put("ping", "1");
+        assertThat(thread.get()).startsWith("nightjar-callback-");
+        assertThat(store.get("pong")).isPresent();
+    }
+
+    @Test
+    void a_listener_that_throws_ends_only_its_own_watch() throws Exception {
+        CompletableFuture<NightjarException> error = new CompletableFuture<>();
+        store.watch(Watch.key("a"), new WatchListener() {
+            @Override
+            public void onEvents(WatchBatch batch) {
+                throw new AssertionError("expected by the test");
+            }
+
+            @Override
+            public void onError(NightjarException failure) {
+                error.complete(failure);
+            }
+        });
+        Recorder other = Recorder.subscribe(store, Watch.key("a")).request(9);
+        store.put("a", "1");
+        assertThat(error.get()).hasRootCauseMessage("expected by the test");
+        store.put("a", "2");
+        assertThat(other.take(2)).hasSize(2);
+        awaitMetric(WATCHERS, 1);
+    }
+
+    @Test
+    void cancelling_removes_the_watcher() throws Exception {
+        Recorder watch = Recorder.subscribe(store, Watch.key("a")).request(9);
+        WatchListener.Registration registration = store.watch(Watch.key("a"), batch -> {});
+        awaitMetric(WATCHERS, 2);
+        watch.cancel();
+        registration.close();
+        registration.close();
+        awaitMetric(WATCHERS, 0);
+        store.put("a", "1");
+        server.close();
+        assertThat(watch.batches).isEmpty();
+        assertThat(watch.error).isNotDone();
+    }
+
+    @Test
+    void errors_need_no_demand() throws Exception {
+        store.put("a", "1");
+        store.compact(store.put("a", "2").revision());
+        assertThat(Recorder.subscribe(store, Watch.key("a").withStartRevision(2)).error.get())
+                .isInstanceOf(CompactedException.class);
+        assertThat(Recorder.subscribe(store, Watch.key("a")).request(0).error.get())
+                .isInstanceOf(IllegalArgumentException.class);
+        Watch backwards = Watch.of(new KeyRange(Bytes.of("b"), Bytes.of("a")));
+        assertThat(Recorder.subscribe(store, backwards).error.get()).isInstanceOf(InvalidRequestException.class);
+        assertThatThrownBy(() -> store.watch(backwards, batch -> {})).isInstanceOf(InvalidRequestException.class);
+    }
+
+    @Test
+    void closing_the_server_fails_its_watches() {
+        Recorder watch = Recorder.subscribe(store, Watch.key("a"));
+        server.close();
+        assertThat(watch.error.getNow(new Error("still open"))).isInstanceOf(UnavailableException.class);
+        assertThat(Recorder.subscribe(store, Watch.key("a")).error.join()).isInstanceOf(UnavailableException.class);
+    }
+
+    @Test
+    void a_listener_may_close_the_server() throws Exception {
+        CountDownLatch closed = new CountDownLatch(2);
+        for (int i = 0; i < 2; i++) {
+            store.watch(Watch.key("a").withOnly(Event.Type.DELETE), batch -> {
+                server.close();
+                closed.countDown();
+            });
+        }
+        Lease lease = store.grantLease(Duration.ofSeconds(1)); // no call of ours is open when it expires
+        store.put(Op.put("a", "1").withLease(lease.id()));
+        closed.await();
+        assertThat(server.stopped().toCompletableFuture()).isCompleted();
+    }
+
+    @Test
+    void many_watchers_of_one_key_all_get_every_event() throws Exception {
+        List<Recorder> watches = LongStream.range(0, 2000)
+                .mapToObj(i -> Recorder.subscribe(store, Watch.key("a")).request(Long.MAX_VALUE))
+                .toList();
+        for (int i = 0; i < 5; i++) {
+            store.put("a", "1");
+        }
+        for (Recorder watch : watches) {
+            assertThat(watch.take(5)).extracting(Event::revision).containsExactly(2L, 3L, 4L, 5L, 6L);
+        }
+    }
+
+    /** Each attempt is an HTTP request; the test's timeout ends the loop. */
+    private void awaitMetric(String name, int expected) throws IOException, InterruptedException {
+        while (Http.metric(server, name) != expected) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException(name + " is " + Http.metric(server, name) + ", not " + expected);
+            }
+        }
+    }
+}

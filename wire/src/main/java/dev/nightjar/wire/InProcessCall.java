@@ -1,0 +1,252 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire;
+
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.EventLoop;
+import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.util.AttributeKey;
+import java.net.SocketAddress;
+import java.nio.ByteBuffer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The handler's end of an in-process call. Owned by the event loop of its connection. */
+final class InProcessCall implements RawCall {
+    private static final Logger LOG = LoggerFactory.getLogger(InProcessCall.class);
+    private static final Status FAILED = Status.INTERNAL.withDescription("the server failed on this call");
+    private static final int PREFIX_BYTES = 5;
+
+    /** The caller holds a response about three times on the heap: serialized, parsed and converted. */
+    private static final long MAX_RESPONSE_BYTES = Runtime.getRuntime().maxMemory() / 6;
+
+    private final InProcessConnection connection;
+    private final String method;
+    private final InProcessResponses responses;
+    private final RequestBudget.Reservation reservation;
+    private final long startNanos = System.nanoTime();
+
+    private Listener listener = Listener.DEAF;
+    private boolean open;
+    private boolean reading = true;
+
+    /** Null once it has been delivered. */
+    private byte @Nullable [] request;
+
+    /** The response that is being assembled from parts. */
+    private @Nullable ByteBuffer partial;
+
+    InProcessCall(InProcessConnection connection, String method, byte[] request) {
+        this.connection = connection;
+        this.method = method;
+        this.request = request;
+        responses = new InProcessResponses(() -> later(this::onCapacity), () -> later(() -> fail(Status.CANCELLED)));
+        reservation = connection.reserve(() -> fail(RequestBudget.TOO_MANY_BYTES));
+    }
+
+    /** Any thread. */
+    InProcessResponses responses() {
+        return responses;
+    }
+
+    void start(RawHandler handler, Http2Headers headers) {
+        Status rejection = connection.add(this);
+        if (rejection != null) {
+            responses.end(rejection);
+            return;
+        }
+        open = true;
+        connection.observer().callStarted(method);
+        guard(() -> listener = handler.start(this, headers));
+        guard(this::deliver);
+    }
+
+    private void deliver() {
+        byte[] message = request;
+        if (!open || !reading || message == null) {
+            return;
+        }
+        request = null;
+        if (!reservation.tryRetain(message.length)) {
+            fail(RequestBudget.TOO_MANY_BYTES);
+            return;
+        }
+        connection.observer().messageReceived(method, message.length);
+        listener.onMessage(Unpooled.wrappedBuffer(message));
+        if (open) {
+            listener.onHalfClose();
+        }
+    }
+
+    private void onCapacity() {
+        if (isWritable()) {
+            listener.onWritable();
+        }
+    }
+
+    /** Any thread. The loop rejects tasks only after the connection has failed all its calls. */
+    private void later(Runnable task) {
+        var _ = connection.execute(() -> guard(task));
+    }
+
+    private void guard(Runnable task) {
+        try {
+            task.run();
+        } catch (RuntimeException | Error e) {
+            LOG.error("{} failed", method, e);
+            fail(listener.statusOf(e, FAILED));
+        }
+    }
+
+    /** Ends the call with a status that the handler has not chosen. */
+    void fail(Status status) {
+        if (open) {
+            reservation.releaseWhenProcessed();
+            end(status);
+            later(() -> listener.onCancel(status)); // the handler may be on the stack
+        }
+    }
+
+    @Override
+    public void finish(Status status, Metadata trailers) {
+        reservation.release();
+        if (open) {
+            end(status);
+        }
+    }
+
+    private void end(Status status) {
+        open = false;
+        request = null;
+        partial = null;
+        connection.remove(this);
+        connection.observer().callEnded(method, status.getCode(), System.nanoTime() - startNanos);
+        responses.end(status);
+    }
+
+    @Override
+    public void send(ByteBuf framedMessages, int messages) {
+        append(framedMessages);
+    }
+
+    @Override
+    public void sendPart(ByteBuf part, boolean first) {
+        append(part);
+    }
+
+    /** Takes over a buffer with any number of whole messages, or with a part of one. */
+    private void append(ByteBuf bytes) {
+        try {
+            while (open && bytes.isReadable()) {
+                ByteBuffer message = partial == null ? allocate(bytes) : partial;
+                if (message == null) {
+                    return;
+                }
+                int length = Math.min(message.remaining(), bytes.readableBytes());
+                bytes.readBytes(message.array(), message.position(), length);
+                message.position(message.position() + length);
+                partial = message.hasRemaining() ? message : null;
+                if (partial == null) {
+                    connection.observer().messagesSent(method, 1, message.capacity());
+                    responses.add(message.array());
+                }
+            }
+        } finally {
+            bytes.release();
+        }
+    }
+
+    /** Reads the prefix of a message and allocates its buffer; fails the call and returns null if it is too large. */
+    private @Nullable ByteBuffer allocate(ByteBuf bytes) {
+        long length = bytes.getUnsignedInt(bytes.readerIndex() + 1);
+        bytes.skipBytes(PREFIX_BYTES);
+        if (length > Math.min(MAX_RESPONSE_BYTES, Integer.MAX_VALUE - 8)) {
+            fail(Status.RESOURCE_EXHAUSTED.withDescription(
+                    "a response of " + length + " bytes does not fit into a sixth of the heap"));
+            return null;
+        }
+        return ByteBuffer.allocate((int) length);
+    }
+
+    /** A message that has begun is always completed, because the caller can take it only as a whole. */
+    @Override
+    public boolean isWritable() {
+        return open && (partial != null || responses.hasCapacity());
+    }
+
+    @Override
+    public void read(boolean enabled) {
+        reading = enabled;
+        if (enabled && request != null) {
+            later(this::deliver);
+        }
+    }
+
+    @Override
+    public boolean tryRetain(long bytes) {
+        return open && reservation.tryRetain(bytes);
+    }
+
+    /** Nothing is shared between calls, and the caller is already waiting for this response. */
+    @Override
+    public void whenRoom(long expectedBytes, Runnable make) {
+        if (open) {
+            guard(make);
+        }
+    }
+
+    @Override
+    public boolean hasMemoryFor(long bytes) {
+        return true;
+    }
+
+    @Override
+    public long queuedBytes() {
+        return responses.queuedBytes();
+    }
+
+    @Override
+    public ByteBuf buffer(int initialCapacity) {
+        return Unpooled.buffer(initialCapacity);
+    }
+
+    @Override
+    public boolean compresses() {
+        return false;
+    }
+
+    @Override
+    public ByteBuf compress(ByteBuf framedMessages) {
+        return framedMessages;
+    }
+
+    @Override
+    public EventLoop loop() {
+        return connection.loop();
+    }
+
+    @Override
+    public SocketAddress remoteAddress() {
+        return InProcessConnection.ADDRESS;
+    }
+
+    @Override
+    public boolean isAuthenticated() {
+        return true;
+    }
+
+    @Override
+    public void markAuthenticated() {}
+
+    @Override
+    public <T> T ofConnection(AttributeKey<T> key, Supplier<T> first) {
+        return connection.attribute(key, first);
+    }
+}

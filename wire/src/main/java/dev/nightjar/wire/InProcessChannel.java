@@ -1,0 +1,74 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire;
+
+import io.grpc.Status;
+import io.netty.channel.EventLoop;
+import io.netty.handler.codec.http2.DefaultHttp2Headers;
+import io.netty.handler.codec.http2.Http2Headers;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * Calls {@link RawHandler}s from the same JVM, without a socket. Calls are counted, limited and run on the event loops
+ * like those of a port. Thread-safe.
+ */
+public final class InProcessChannel {
+    private final Map<String, RawHandler> handlers;
+    private final List<InProcessConnection> connections;
+    private final int maxMessageBytes;
+    private final AtomicInteger nextConnection = new AtomicInteger();
+
+    /** @param handlers by full method name */
+    public InProcessChannel(
+            Map<String, RawHandler> handlers,
+            EventLoops loops,
+            WireObserver observer,
+            RequestBudget budget,
+            int maxMessageBytes) {
+        this.handlers = Map.copyOf(handlers);
+        this.connections = loops.all().stream()
+                .map(loop -> new InProcessConnection(loop, observer, budget))
+                .toList();
+        this.maxMessageBytes = maxMessageBytes;
+    }
+
+    /**
+     * Starts a call that sends one request and then half-closes. Does not block; every failure is reported as the
+     * call's status.
+     *
+     * @param method the full name, such as {@code etcdserverpb.KV/Put}
+     * @param request the serialized message, which must not be changed afterwards
+     */
+    public InProcessResponses call(String method, Map<String, String> metadata, byte[] request) {
+        InProcessConnection connection =
+                connections.get(Math.floorMod(nextConnection.getAndIncrement(), connections.size()));
+        InProcessCall call = new InProcessCall(connection, method, request);
+        RawHandler handler = handlers.get(method);
+        if (handler == null) {
+            call.responses().end(Status.UNIMPLEMENTED.withDescription("unknown method " + method));
+        } else if (request.length > maxMessageBytes) {
+            String text = "request is too large (" + request.length + " vs. " + maxMessageBytes + " bytes)";
+            call.responses().end(Status.INVALID_ARGUMENT.withDescription(text));
+        } else {
+            Http2Headers headers = new DefaultHttp2Headers(false, 2);
+            metadata.forEach(headers::add);
+            if (!connection.execute(() -> call.start(handler, headers))) {
+                call.responses().end(InProcessConnection.CLOSED);
+            }
+        }
+        return call.responses();
+    }
+
+    /** Fails all calls, present and future, with UNAVAILABLE. Waits for the event loops, so never call it on one. */
+    public void close() {
+        for (InProcessConnection connection : connections) {
+            EventLoop loop = connection.loop();
+            CompletableFuture.runAsync(connection::close, loop).join();
+        }
+    }
+}

@@ -1,0 +1,141 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire;
+
+import io.grpc.Status;
+import java.util.ArrayDeque;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The caller's end of an in-process call: a bounded queue of response messages, followed by a status. The handler sees
+ * backpressure while the queue is full or paused. Thread-safe.
+ */
+public final class InProcessResponses {
+    /** The handler may exceed this by what it writes after one check of writability. */
+    private static final int MAX_QUEUED_BYTES = 32 << 10;
+
+    private final Runnable onCapacity;
+    private final Runnable onCancel;
+
+    private final ArrayDeque<byte[]> messages = new ArrayDeque<>(2);
+    private long queuedBytes;
+    private boolean paused;
+    private boolean producerWaits;
+    private @Nullable Status status;
+    private volatile Runnable onChange = () -> {};
+
+    /** Both callbacks may be run by any thread. */
+    InProcessResponses(Runnable onCapacity, Runnable onCancel) {
+        this.onCapacity = onCapacity;
+        this.onCancel = onCancel;
+    }
+
+    /** Sets what runs after a message or the status has arrived. It runs on an event loop, so it must not block. */
+    public void onChange(Runnable listener) {
+        onChange = listener;
+    }
+
+    /** Removes the next message; null if none is queued. */
+    public byte @Nullable [] poll() {
+        byte[] message;
+        synchronized (this) {
+            message = messages.poll();
+            queuedBytes -= message == null ? 0 : message.length;
+        }
+        wakeProducer();
+        return message;
+    }
+
+    /** Waits for the next message and removes it; null if the call has ended without one. */
+    public byte @Nullable [] take(long timeoutNanos) throws InterruptedException, TimeoutException {
+        long deadline = System.nanoTime() + timeoutNanos;
+        synchronized (this) {
+            while (messages.isEmpty() && status == null) {
+                long remaining = deadline - System.nanoTime();
+                if (remaining <= 0) {
+                    throw new TimeoutException();
+                }
+                TimeUnit.NANOSECONDS.timedWait(this, remaining);
+            }
+        }
+        return poll();
+    }
+
+    /** Returns the status of the call, or null while it is open. Messages may still be queued. */
+    public synchronized @Nullable Status status() {
+        return status;
+    }
+
+    /** Asks the handler to send nothing more (true), or to go on (false). */
+    public void pause(boolean pause) {
+        synchronized (this) {
+            paused = pause;
+        }
+        wakeProducer();
+    }
+
+    /** Discards the queued messages, and cancels the call if it is open. */
+    public void cancel() {
+        boolean open;
+        synchronized (this) {
+            messages.clear();
+            queuedBytes = 0;
+            open = status == null;
+            status = open ? Status.CANCELLED : status;
+        }
+        if (open) {
+            onCancel.run();
+        }
+    }
+
+    private void wakeProducer() {
+        synchronized (this) {
+            if (!producerWaits || isFull()) {
+                return;
+            }
+            producerWaits = false;
+        }
+        onCapacity.run();
+    }
+
+    private boolean isFull() {
+        return paused || queuedBytes >= MAX_QUEUED_BYTES;
+    }
+
+    /** After this has returned false, {@code onCapacity} runs when that changes. */
+    synchronized boolean hasCapacity() {
+        producerWaits |= isFull();
+        return !isFull();
+    }
+
+    synchronized long queuedBytes() {
+        return queuedBytes;
+    }
+
+    void add(byte[] message) {
+        synchronized (this) {
+            if (status != null) {
+                return;
+            }
+            messages.add(message);
+            queuedBytes += message.length;
+            notifyAll();
+        }
+        onChange.run();
+    }
+
+    void end(Status result) {
+        synchronized (this) {
+            if (status != null) {
+                return;
+            }
+            status = result;
+            notifyAll();
+        }
+        onChange.run();
+    }
+}
