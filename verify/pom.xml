@@ -106,5 +106,47 @@
         </plugins>
       </build>
     </profile>
+    <profile>
+      <!-- ./check with the full tier. Tests that measure time or memory run alone. The others mostly wait for timers and
+           processes, so they run in two JVMs. -->
+      <id>full</id>
+      <properties>
+        <concurrent.tests>**/auth/*Test.java,**/backup/*Test.java,**/check/*Test.java,**/client/*Test.java,**/cluster/*Test.java,**/compat/*Test.java,**/layering/*Test.java,**/lease/*Test.java,**/log/*Test.java,**/watch/*Test.java</concurrent.tests>
+      </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>default-test</id>
+                <configuration>
+                  <forkCount>2</forkCount>
+                  <includes>
+                    <include>${concurrent.tests}</include>
+                  </includes>
+                  <systemPropertyVariables>
+                    <nightjar.verify.fork>${surefire.forkNumber}</nightjar.verify.fork>
+                  </systemPropertyVariables>
+                </configuration>
+              </execution>
+              <execution>
+                <id>alone</id>
+                <goals>
+                  <goal>test</goal>
+                </goals>
+                <configuration>
+                  <excludes>
+                    <exclude>${concurrent.tests}</exclude>
+                    <exclude>**/*$*</exclude>
+                  </excludes>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
   </profiles>
 </project>

@@ -65,7 +65,13 @@ public sealed interface Op {
      * @param serializable whether this member may respond without asking the leader, possibly with stale data
      */
     record Range(
-            KeyRange range, long revision, long limit, Sort sort, boolean descending, Content content, boolean serializable)
+            KeyRange range,
+            long revision,
+            long limit,
+            Sort sort,
+            boolean descending,
+            Content content,
+            boolean serializable)
             implements Op {
         /** The field that a read is sorted by. */
         public enum Sort {

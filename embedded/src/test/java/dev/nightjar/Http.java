@@ -36,7 +36,8 @@ final class Http {
     }
 
     private static HttpURLConnection open(Nightjar server, String path) throws IOException {
-        return (HttpURLConnection) server.endpoints().get(0).resolve(path).toURL().openConnection();
+        return (HttpURLConnection)
+                server.endpoints().get(0).resolve(path).toURL().openConnection();
     }
 
     private static String read(HttpURLConnection connection) throws IOException {

@@ -118,14 +118,16 @@ class NightjarTest {
     @Tag("full")
     void joins_and_leaves_a_cluster_without_client_ports() throws Exception {
         Nightjar.Builder common = Nightjar.builder().withoutClientPort();
-        try (Nightjar first = common.name("a").peerUrls(URI.create("http://127.0.0.1:0")).start()) {
+        try (Nightjar first =
+                common.name("a").peerUrls(URI.create("http://127.0.0.1:0")).start()) {
             first.store().put("before", "1");
             URI url = freeUrl();
             assertThat(first.addMember(url)).extracting(Member::name).containsExactlyInAnyOrder("a", "");
             Map<String, URI> members = Map.of("a", first.peerEndpoints().get(0), "b", url);
             try (Nightjar second = common.name("b").peerUrls(url).join(members).start()) {
                 assertThat(second.store().get("before")).isPresent();
-                Recorder watch = Recorder.subscribe(second.store(), Watch.key("a")).request(9);
+                Recorder watch =
+                        Recorder.subscribe(second.store(), Watch.key("a")).request(9);
                 first.store().put("a", "1");
                 second.store().put("a", "2");
                 assertThat(watch.take(2)).extracting(Event::revision).containsExactly(3L, 4L);

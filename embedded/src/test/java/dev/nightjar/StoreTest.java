@@ -85,9 +85,14 @@ class StoreTest {
                 .mapToObj(i -> Bytes.of(String.valueOf((char) ('a' + i)).repeat(1 << 20)))
                 .toList();
         values.forEach(value -> store.put(Bytes.of(value.toString().substring(0, 1)), value));
-        assertThat(store.range(KeyRange.all()).entries().stream().map(KeyValue::value).toList().equals(values))
+        assertThat(store.range(KeyRange.all()).entries().stream()
+                        .map(KeyValue::value)
+                        .toList()
+                        .equals(values))
                 .isTrue();
-        assertThat(store.delete(Op.delete(KeyRange.all()).withPrevious()).previous().size())
+        assertThat(store.delete(Op.delete(KeyRange.all()).withPrevious())
+                        .previous()
+                        .size())
                 .isEqualTo(20);
     }
 
@@ -184,7 +189,8 @@ class StoreTest {
     @Test
     void the_quota_applies() {
         try (Nightjar small = Nightjar.builder().quotaBytes(1 << 20).start()) {
-            assertThatThrownBy(() -> IntStream.range(0, 100).forEach(i -> small.store().put("a", "x".repeat(100_000))))
+            assertThatThrownBy(() ->
+                            IntStream.range(0, 100).forEach(i -> small.store().put("a", "x".repeat(100_000))))
                     .isInstanceOf(NoSpaceException.class);
         }
     }

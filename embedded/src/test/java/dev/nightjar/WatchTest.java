@@ -59,17 +59,22 @@ class WatchTest {
         store.delete("a");
         store.put("a", "2");
         Watch history = Watch.key("a").withStartRevision(1);
-        assertThat(Recorder.subscribe(store, history.withOnly(Event.Type.PUT)).request(9).take(2))
+        assertThat(Recorder.subscribe(store, history.withOnly(Event.Type.PUT))
+                        .request(9)
+                        .take(2))
                 .extracting(Event::revision)
                 .containsExactly(2L, 4L);
-        assertThat(Recorder.subscribe(store, history.withOnly(Event.Type.DELETE)).request(9).take(1))
+        assertThat(Recorder.subscribe(store, history.withOnly(Event.Type.DELETE))
+                        .request(9)
+                        .take(1))
                 .extracting(Event::revision)
                 .containsExactly(3L);
     }
 
     @Test
     void an_idle_watch_reports_progress_if_it_asks() throws Exception {
-        Recorder watch = Recorder.subscribe(store, Watch.key("a").withProgress()).request(1);
+        Recorder watch =
+                Recorder.subscribe(store, Watch.key("a").withProgress()).request(1);
         assertThat(watch.batches.take()).isEqualTo(new WatchBatch(1, List.of()));
     }
 
@@ -94,18 +99,26 @@ class WatchTest {
         awaitMetric(SLOW_WATCHERS, 0);
     }
 
-    /** If the events had been buffered for it, the compaction would not matter. */
     @Test
     void nothing_is_buffered_for_a_subscriber_without_demand() throws Exception {
         Recorder idle = Recorder.subscribe(store, Watch.key("a"));
         store.put("a", "1");
-        store.put("a", "2");
         awaitMetric(SLOW_WATCHERS, 1);
-        store.compact(3);
+        assertThat(idle.request(1).take(1)).hasSize(1);
+    }
+
+    /** Exceeds the cache of recent events, and asks for previous values, which have no grace period. */
+    @Test
+    void a_victim_that_is_overtaken_by_compaction_fails() throws Exception {
+        Recorder idle = Recorder.subscribe(store, Watch.key("a").withPrevious());
+        for (int i = 0; i < 40; i++) {
+            store.put("a", "x".repeat(1 << 20));
+        }
+        store.compact(41);
         assertThat(idle.request(1).error.get())
                 .isInstanceOfSatisfying(
                         CompactedException.class,
-                        e -> assertThat(e.compactRevision()).isEqualTo(3));
+                        e -> assertThat(e.compactRevision()).isEqualTo(41));
         assertThat(idle.batches).isEmpty();
     }
 
@@ -198,7 +211,9 @@ class WatchTest {
     void errors_need_no_demand() throws Exception {
         store.put("a", "1");
         store.compact(store.put("a", "2").revision());
-        assertThat(Recorder.subscribe(store, Watch.key("a").withStartRevision(2)).error.get())
+        assertThat(Recorder.subscribe(store, Watch.key("a").withStartRevision(2))
+                        .error
+                        .get())
                 .isInstanceOf(CompactedException.class);
         assertThat(Recorder.subscribe(store, Watch.key("a")).request(0).error.get())
                 .isInstanceOf(IllegalArgumentException.class);

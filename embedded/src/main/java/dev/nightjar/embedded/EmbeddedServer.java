@@ -4,7 +4,6 @@
  */
 package dev.nightjar.embedded;
 
-import dev.nightjar.server.node.MemberRemovedException;
 import dev.nightjar.InvalidRequestException;
 import dev.nightjar.Member;
 import dev.nightjar.Nightjar;
@@ -19,6 +18,7 @@ import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.node.MemberRemovedException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;

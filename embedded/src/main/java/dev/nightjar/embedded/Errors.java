@@ -19,7 +19,8 @@ final class Errors {
     private Errors() {}
 
     static NightjarException of(Status status) {
-        String text = Objects.requireNonNullElse(status.getDescription(), status.getCode().name());
+        String text = Objects.requireNonNullElse(
+                status.getDescription(), status.getCode().name());
         for (ApiError error : ApiError.values()) {
             if (error.text().equals(text)) {
                 return of(error);
@@ -44,7 +45,8 @@ final class Errors {
             case NO_SPACE -> new NoSpaceException(error.text());
             case AUTH_FAILED, AUTH_OLD_REVISION, INVALID_AUTH_TOKEN, NO_PASSWORD_USER, PERMISSION_DENIED, USER_EMPTY ->
                 new AuthException(error.text());
-            case MEMBERS_NOT_STARTED, NOT_FOR_LEARNERS, TRANSFER_TIMEOUT -> new UnavailableException(error.text(), null);
+            case MEMBERS_NOT_STARTED, NOT_FOR_LEARNERS, TRANSFER_TIMEOUT ->
+                new UnavailableException(error.text(), null);
             default -> byCode(Status.fromCodeValue(error.code()).getCode(), error.text());
         };
     }

@@ -141,7 +141,8 @@ public final class InProcessStore implements Store, AutoCloseable {
 
     @Override
     public List<Long> leaseIds() {
-        return rpc.call(LeaseGrpc.getLeaseLeasesMethod(), LeaseLeasesRequest.getDefaultInstance())
+        return rpc
+                .call(LeaseGrpc.getLeaseLeasesMethod(), LeaseLeasesRequest.getDefaultInstance())
                 .getLeasesList()
                 .stream()
                 .map(LeaseStatus::getID)

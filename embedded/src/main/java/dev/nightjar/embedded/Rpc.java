@@ -69,7 +69,8 @@ public final class Rpc {
             try {
                 return action.apply(new Attempt(server.get(), current, deadline));
             } catch (AuthException e) {
-                boolean forbidden = current != null && ApiError.PERMISSION_DENIED.text().equals(e.getMessage());
+                boolean forbidden =
+                        current != null && ApiError.PERMISSION_DENIED.text().equals(e.getMessage());
                 if (login == null || forbidden || logins == MAX_LOGINS) {
                     throw e;
                 }

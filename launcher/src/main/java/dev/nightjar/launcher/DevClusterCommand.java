@@ -5,11 +5,11 @@
 package dev.nightjar.launcher;
 
 import dev.nightjar.launcher.DevCluster.Ports;
+import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.launcher.log.Logging;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.launcher.log.LogMarkers;
+import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.config.CommandLine;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
@@ -11,8 +13,6 @@ import dev.nightjar.server.config.ServerConfig.LogFormat;
 import dev.nightjar.server.config.StartRequest;
 import dev.nightjar.server.config.Usage;
 import dev.nightjar.server.config.Version;
-import dev.nightjar.launcher.log.LogMarkers;
-import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.wire.HostNames;
 import java.io.IOException;
 import java.io.PrintStream;

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.launcher.log.LogMarkers;
 import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.InitialCluster;
@@ -12,7 +13,6 @@ import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.config.ShownArguments;
 import dev.nightjar.server.node.Identity;
 import dev.nightjar.server.node.MemberRemovedException;
-import dev.nightjar.launcher.log.LogMarkers;
 import dev.nightjar.server.observe.Metrics;
 import dev.nightjar.wire.ListenException;
 import java.nio.file.Path;

@@ -6,10 +6,10 @@ package dev.nightjar.launcher;
 
 import dev.nightjar.core.mvcc.StoreFigures;
 import dev.nightjar.core.storage.FileSystem;
+import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.node.StoppedMember;
 import dev.nightjar.server.node.UnusableFilesException;
-import dev.nightjar.launcher.log.Logging;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;

@@ -6,15 +6,15 @@ package dev.nightjar.launcher;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.mvcc.WriteTxn;
-import dev.nightjar.core.storage.FileSystem;
-import dev.nightjar.core.storage.SegmentLog;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.LoginObserver;
 import dev.nightjar.core.backup.SnapshotFile;
 import dev.nightjar.core.backup.StoreBackup;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.WriteTxn;
+import dev.nightjar.core.storage.FileSystem;
+import dev.nightjar.core.storage.SegmentLog;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -49,7 +49,10 @@ class SnapshotCommandTest {
         try (MvccStore store = MvccStore.open(SegmentLog.open(options), leases)) {
             WriteTxn txn = store.begin();
             for (int i = 0; i < 200; i++) {
-                txn.put("%08d".formatted(i).getBytes(StandardCharsets.UTF_8), StandardCharsets.UTF_8.encode("x".repeat(100)), 0);
+                txn.put(
+                        "%08d".formatted(i).getBytes(StandardCharsets.UTF_8),
+                        StandardCharsets.UTF_8.encode("x".repeat(100)),
+                        0);
             }
             txn.end();
             var _ = store.commit(1, 1);

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server;
 
-import dev.nightjar.wire.InProcessChannel;
 import dev.nightjar.api.etcdserverpb.AuthGrpc;
 import dev.nightjar.api.etcdserverpb.ClusterGrpc;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
@@ -40,6 +39,7 @@ import dev.nightjar.server.security.Passwords;
 import dev.nightjar.server.security.Tokens;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
+import dev.nightjar.wire.InProcessChannel;
 import dev.nightjar.wire.ListenException;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.RequestBudget;

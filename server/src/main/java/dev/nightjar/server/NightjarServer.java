@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server;
 
-import dev.nightjar.wire.InProcessChannel;
 import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.server.bootstrap.Bootstrap;
@@ -33,6 +32,7 @@ import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.security.Tokens;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
+import dev.nightjar.wire.InProcessChannel;
 import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.WireServer;
 import io.netty.channel.EventLoop;
@@ -130,7 +130,8 @@ public final class NightjarServer implements AutoCloseable {
      *
      * @throws StartFailure if it cannot; nothing runs then
      */
-    public static NightjarServer start(ServerConfig config, Metrics metrics, Surroundings surroundings) throws StartFailure {
+    public static NightjarServer start(ServerConfig config, Metrics metrics, Surroundings surroundings)
+            throws StartFailure {
         HttpPort.check(config);
         ListenAddresses.requireFree(config);
         Tokens tokens = tokens(config);
@@ -308,7 +309,8 @@ public final class NightjarServer implements AutoCloseable {
     /** A member serves once it has told all others its name and addresses, which needs a leader and a quorum. */
     private static void awaitPublished(Node node, List<ServerUrl> clientUrls) throws StartFailure {
         try {
-            CompletableFuture.anyOf(node.publishSelf(ServerUrl.texts(clientUrls)), node.stopped()).get();
+            CompletableFuture.anyOf(node.publishSelf(ServerUrl.texts(clientUrls)), node.stopped())
+                    .get();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new StartFailure("interrupted while waiting for a leader", e);

@@ -12,7 +12,6 @@ import io.netty.channel.EventLoop;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.util.AttributeKey;
 import java.net.SocketAddress;
-import java.nio.ByteBuffer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -41,7 +40,7 @@ final class InProcessCall implements RawCall {
     private byte @Nullable [] request;
 
     /** The response that is being assembled from parts. */
-    private @Nullable ByteBuffer partial;
+    private @Nullable ByteBuf partial;
 
     InProcessCall(InProcessConnection connection, String method, byte[] request) {
         this.connection = connection;
@@ -145,14 +144,12 @@ final class InProcessCall implements RawCall {
     private void append(ByteBuf bytes) {
         try {
             while (open && bytes.isReadable()) {
-                ByteBuffer message = partial == null ? allocate(bytes) : partial;
+                ByteBuf message = partial == null ? allocate(bytes) : partial;
                 if (message == null) {
                     return;
                 }
-                int length = Math.min(message.remaining(), bytes.readableBytes());
-                bytes.readBytes(message.array(), message.position(), length);
-                message.position(message.position() + length);
-                partial = message.hasRemaining() ? message : null;
+                message.writeBytes(bytes, Math.min(message.writableBytes(), bytes.readableBytes()));
+                partial = message.isWritable() ? message : null;
                 if (partial == null) {
                     connection.observer().messagesSent(method, 1, message.capacity());
                     responses.add(message.array());
@@ -164,7 +161,7 @@ final class InProcessCall implements RawCall {
     }
 
     /** Reads the prefix of a message and allocates its buffer; fails the call and returns null if it is too large. */
-    private @Nullable ByteBuffer allocate(ByteBuf bytes) {
+    private @Nullable ByteBuf allocate(ByteBuf bytes) {
         long length = bytes.getUnsignedInt(bytes.readerIndex() + 1);
         bytes.skipBytes(PREFIX_BYTES);
         if (length > Math.min(MAX_RESPONSE_BYTES, Integer.MAX_VALUE - 8)) {
@@ -172,7 +169,7 @@ final class InProcessCall implements RawCall {
                     "a response of " + length + " bytes does not fit into a sixth of the heap"));
             return null;
         }
-        return ByteBuffer.allocate((int) length);
+        return Unpooled.wrappedBuffer(new byte[(int) length]).clear();
     }
 
     /** A message that has begun is always completed, because the caller can take it only as a whole. */

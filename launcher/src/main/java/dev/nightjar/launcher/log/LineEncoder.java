@@ -4,7 +4,6 @@
  */
 package dev.nightjar.launcher.log;
 
-import dev.nightjar.server.observe.JsonText;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.IThrowableProxy;
@@ -13,6 +12,7 @@ import ch.qos.logback.core.encoder.EncoderBase;
 import dev.nightjar.core.JsonString;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig.LogFormat;
+import dev.nightjar.server.observe.JsonText;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.List;

@@ -8,27 +8,28 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /** Finds ports that a server can listen on, and on again after a restart; any thread. */
 public final class Ports {
     // Below the range that systems give to outgoing connections: while a server is down, a client that keeps dialling
     // its port could be given that very port as its own and connect to itself.
-    private static final int LOWEST = 15_000;
-    private static final int HIGHEST = 32_000;
+    // Each test JVM has a range of its own, which is also below that of the test kit.
+    private static final int RANGE = 5_000;
+    private static final int LOWEST = RANGE * Integer.getInteger("nightjar.verify.fork", 1);
     private static final int TRIES = 200;
 
-    private static final Set<Integer> GIVEN = ConcurrentHashMap.newKeySet();
+    private static final AtomicInteger NEXT =
+            new AtomicInteger(ThreadLocalRandom.current().nextInt(RANGE));
 
     private Ports() {}
 
-    /** A loopback port that nobody listens on now and that was not given before. */
+    /** A loopback port that nobody listens on now and that is not among the last thousands returned. */
     public static int free() {
         for (int i = 0; i < TRIES; i++) {
-            int port = ThreadLocalRandom.current().nextInt(LOWEST, HIGHEST);
-            if (isFree(port) && GIVEN.add(port)) {
+            int port = LOWEST + NEXT.getAndIncrement() % RANGE;
+            if (isFree(port)) {
                 return port;
             }
         }

@@ -6,9 +6,11 @@ package dev.nightjar.verify.driver;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
@@ -42,9 +44,13 @@ public final class ToolCache {
 
     /** Returns the folder made by {@code build} from {@code inputs}; builds it if it is not there yet. */
     public static Path get(String name, List<Path> inputs, Consumer<Path> build) {
+        Path tools = module().resolve("target/tools");
         BUILDING.lock();
-        try {
-            Path tools = Files.createDirectories(module().resolve("target/tools"));
+        try (FileChannel lock = FileChannel.open(
+                Files.createDirectories(tools).resolve(name + ".lock"),
+                StandardOpenOption.CREATE,
+                StandardOpenOption.WRITE)) {
+            var _ = lock.lock(); // against other test JVMs; released with the channel
             Path ready = tools.resolve(name + "-" + digest(inputs));
             if (!Files.isDirectory(ready)) {
                 Path fresh = Files.createTempDirectory(tools, name);

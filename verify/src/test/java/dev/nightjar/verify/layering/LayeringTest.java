@@ -35,7 +35,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Who may depend on whom: between the modules, on libraries, and between the packages of a module. */
 class LayeringTest {
     private static final String ROOT = "dev.nightjar.";
-    private static final List<String> MODULES = List.of("api", "wire", "consensus", "core", "server", "launcher", "testkit", "ctl");
+    private static final List<String> MODULES =
+            List.of("api", "wire", "consensus", "core", "server", "launcher", "testkit", "ctl");
 
     private static final JavaClasses ALL = new ClassFileImporter()
             .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
@@ -172,7 +173,11 @@ class LayeringTest {
     void protobuf_is_parsed_only_by_the_bounded_parsers() {
         noClasses()
                 .that()
-                .resideInAnyPackage("dev.nightjar.core..", "dev.nightjar.server..", "dev.nightjar.launcher..", "dev.nightjar.consensus..")
+                .resideInAnyPackage(
+                        "dev.nightjar.core..",
+                        "dev.nightjar.server..",
+                        "dev.nightjar.launcher..",
+                        "dev.nightjar.consensus..")
                 .and()
                 .haveNameNotMatching(".*\\.(ProtoParser|PeerMessages)")
                 .should()

@@ -1,0 +1,105 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class InProcessChannelTest {
+    private static final long TIMEOUT = TimeUnit.MINUTES.toNanos(1);
+
+    private final EventLoops loops = EventLoops.create(2);
+    private final RequestBudget budget = RequestBudget.ofHeap(1 << 20);
+    private final CompletableFuture<Status> cancelled = new CompletableFuture<>();
+
+    @AfterEach
+    void close() {
+        loops.close();
+    }
+
+    @Test
+    void splits_and_joins_messages() throws Exception {
+        InProcessResponses responses = start(channel((call, request) -> {
+            call.send(call.buffer(0).writeBytes(new byte[] {0, 0, 0, 0, 1, 7, 0, 0, 0, 0, 0}), 2);
+            call.sendPart(call.buffer(0).writeBytes(new byte[] {0, 0, 0, 0, 3, 1}), true);
+            call.sendPart(call.buffer(0).writeBytes(new byte[] {2, 3}), false);
+            call.finish(Status.OK, new Metadata());
+        }));
+        assertThat(responses.take(TIMEOUT)).containsExactly(7);
+        assertThat(responses.take(TIMEOUT)).isEmpty();
+        assertThat(responses.take(TIMEOUT)).containsExactly(1, 2, 3);
+        assertEnds(responses, Status.Code.OK);
+        assertThat(budget.usedBytes()).isZero();
+    }
+
+    @Test
+    void a_response_too_large_for_the_heap_fails_only_its_call() throws Exception {
+        InProcessResponses responses = start(channel((call, request) ->
+                call.sendPart(call.buffer(0).writeByte(0).writeInt(Integer.MAX_VALUE), true)));
+        assertEnds(responses, Status.Code.RESOURCE_EXHAUSTED);
+        assertThat(cancelled.get().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
+    }
+
+    @Test
+    void a_handler_that_throws_fails_only_its_call() throws Exception {
+        InProcessChannel channel = channel((call, request) -> {
+            throw new IllegalStateException("expected by the test");
+        });
+        for (int i = 0; i < 3; i++) {
+            assertEnds(start(channel), Status.Code.INTERNAL);
+        }
+    }
+
+    @Test
+    void open_calls_count_against_the_budget_until_the_channel_closes() throws Exception {
+        InProcessChannel channel = channel((call, request) -> call.send(call.buffer(0).writeZero(5)));
+        InProcessResponses responses = start(channel);
+        assertThat(responses.take(TIMEOUT)).isEmpty();
+        assertThat(budget.usedBytes()).isGreaterThan(10_000);
+
+        channel.close();
+        assertEnds(responses, Status.Code.UNAVAILABLE);
+        assertThat(cancelled.get().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
+        assertEnds(start(channel), Status.Code.UNAVAILABLE);
+        loops.close();
+        assertEnds(start(channel), Status.Code.UNAVAILABLE);
+    }
+
+    private static void assertEnds(InProcessResponses responses, Status.Code code) throws Exception {
+        assertThat(responses.take(TIMEOUT)).isNull();
+        assertThat(responses.status()).extracting(Status::getCode).isEqualTo(code);
+    }
+
+    private static InProcessResponses start(InProcessChannel channel) {
+        return channel.call("test/Call", Map.of(), new byte[10_000]);
+    }
+
+    private InProcessChannel channel(BiConsumer<RawCall, ByteBuf> onMessage) {
+        RawHandler handler = (call, headers) -> new RawCall.Listener() {
+            @Override
+            public void onMessage(ByteBuf message) {
+                onMessage.accept(call, message);
+            }
+
+            @Override
+            public void onHalfClose() {}
+
+            @Override
+            public void onCancel(Status status) {
+                cancelled.complete(status);
+            }
+        };
+        return new InProcessChannel(Map.of("test/Call", handler), loops, new WireObserver() {}, budget, 1 << 20);
+    }
+}
