@@ -266,7 +266,7 @@ public final class Applier {
             return new Result.Put(txn.revision(), null);
         }
         return share.take(previous)
-                ? new Result.Put(txn.revision(), bytes(previous), share.bytes())
+                ? new Result.Put(txn.revision(), previous.toByteArray(false), share.bytes())
                 : deferred(
                         txn,
                         PutResponse.getDefaultInstance(),
@@ -308,7 +308,7 @@ public final class Applier {
                                     DeferredRead.TAG_DELETE_PREVIOUS),
                             share);
                 }
-                deleted.forEach(gone -> previous.add(bytes(gone.previous())));
+                deleted.forEach(gone -> previous.add(gone.previous().toByteArray(false)));
             }
             return new Result.Deleted(txn.revision(), deleted.count(), previous, share.bytes());
         } finally {
@@ -353,9 +353,5 @@ public final class Applier {
         return error == null ? new Result.VersionSet(store.currentRevision()) : new Result.Failed(error);
     }
 
-    private static byte[] bytes(KvView view) {
-        byte[] encoded = new byte[view.encodedLength()];
-        view.copyEncoded(encoded, 0, encoded.length);
-        return encoded;
-    }
+    
 }

@@ -26,7 +26,7 @@ final class JoinedRead implements LongRead {
     private final MemoryBudget budget;
     private int part;
     private int knownAt;
-    private @Nullable RangeCursor cursor;
+    private volatile @Nullable RangeCursor cursor;
 
     /** One after the other. */
     sealed interface Part {
@@ -118,7 +118,8 @@ final class JoinedRead implements LongRead {
 
     @Override
     public boolean holdsCompaction() {
-        return view.holdsCompaction();
+        RangeCursor open = cursor;
+ return view.holdsCompaction() || (open != null && open.holdsCompaction());
     }
 
     @Override

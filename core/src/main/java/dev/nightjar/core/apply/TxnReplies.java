@@ -166,7 +166,7 @@ final class TxnReplies {
 
     private static KeyValue keyValue(KvView kv, boolean keyOnly) {
         try {
-            return ProtoParser.parse(KeyValue.parser(), keyOnly ? kv.encodedWithoutValue() : kv.encoded());
+            return ProtoParser.parse(KeyValue.parser(), kv.toByteArray(keyOnly));
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalStateException("the store holds a key-value that cannot be read", e);
         }

@@ -11,13 +11,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * One key changed at one revision, as watchers need it. Immutable but for what it keeps of values once they were read;
  * shared by all shards. One that is read from history refers to where it is stored: whoever catches up would else leave
- * its whole way to the garbage collector, whose pauses a put feels.
+ * its whole way to the garbage collector, whose pauses a put feels. Its value is therefore readable only until
+ * its scan returns or its {@link RevisionChanges} is closed, unless it is {@linkplain #load loaded} or added to
+ * {@link RetainedChanges}.
  */
 public final class Change {
     /** Object headers, references and slot of one change. */
     public static final int OVERHEAD_BYTES = 144;
 
-    private static final int PAGE_BYTES = 4096;
+    
 
     private final long revision;
     private final boolean delete;
@@ -26,12 +28,15 @@ public final class Change {
     /** Where it is stored; null if it was not read from history. */
     private final @Nullable StoredRecord record;
 
-    /** Null as long as only {@link #record} has it. */
+    /** Keeps {@link #record} mapped while it is open. */
+ private final @Nullable ReadScope scope;
+
+/** Null as long as only {@link #record} has it. */
     private volatile byte @Nullable [] keyValue;
 
     private final long previousPlace;
-    /** Knows the files that {@link #previousPlace} is in; null if this is not from a store. */
-    private final @Nullable ReplacedRecords replaced;
+    /** The state whose files {@link #previousPlace} refers to; null if this is not from a store. */
+ private final @Nullable StoreState origin;
 
     private volatile byte @Nullable [] previousKeyValue;
 
@@ -53,8 +58,8 @@ public final class Change {
             byte[] key,
             byte[] keyValue,
             long previousPlace,
-            @Nullable ReplacedRecords replaced) {
-        this.replaced = replaced;
+            @Nullable StoreState origin) {
+ this.origin = origin;
         this.revision = revision;
         this.delete = delete;
         this.key = key;
@@ -62,11 +67,13 @@ public final class Change {
         this.previousPlace = previousPlace;
         keyValueBytes = keyValue.length;
         record = null;
+ scope = null;
     }
 
     /** As it stands in history. */
-    Change(StoredRecord stored, ReplacedRecords replaced) {
-        this.replaced = replaced;
+    Change(StoredRecord stored, ReadScope scope) {
+ this.scope = scope;
+ origin = scope.state();
         revision = stored.revision();
         delete = stored.type() == RecordType.TOMBSTONE;
         key = stored.key();
@@ -111,12 +118,9 @@ public final class Change {
         return keyValueBytes;
     }
 
-    /**
-     * Reads a KeyValue that is large enough to lie on pages of the file which nobody has looked at yet. By a thread
-     * that may wait for the disk, before the change is handed to one that may not.
-     */
+    /** Copies the KeyValue to the heap, after which the change stays readable. May wait for the disk. */
     public void load() {
-        if (record != null && keyValueBytes > PAGE_BYTES) {
+        if (record != null && keyValue == null) {
             keyValue = record.body();
         }
     }
@@ -143,10 +147,15 @@ public final class Change {
         return previousPlace;
     }
 
-    /** Finds what the key had before; null if this is not from a store. */
     @Nullable
-    ReplacedRecords replaced() {
-        return replaced;
+    StoreState origin() {
+        return origin;
+    }
+
+    /** The scope that the change was read in; null if it was not read from history. */
+    @Nullable
+    ReadScope scope() {
+        return scope;
     }
 
     /** The cached previous KeyValue, null if nobody asked yet. */

@@ -26,7 +26,7 @@ public interface ChangeHistory {
     long scan(long fromRevision, long toRevision, Visitor visitor);
 
     /**
-     * The changes with {@code fromRevision <= revision <= toRevision}, for a reader that may pause.
+     * The changes with {@code fromRevision <= revision <= toRevision}, for a reader that may pause; to be closed.
      *
      * @param toRevision not above the published revision
      * @return null if history at {@code fromRevision} is gone (compacted)

@@ -37,7 +37,14 @@ public interface ChangeSource extends ChangeHistory {
 
     /**
      * The history as it is, with what is committed and not published yet, for a reader whom the next compaction would
-     * overtake. Its files keep their disk space until it is let go; apply thread.
+     * overtake. Its files keep their disk space until it is closed; apply thread.
      */
-    ChangeHistory kept();
+    Kept kept();
+
+    /** History from before a compaction. */
+    interface Kept extends ChangeHistory, AutoCloseable {
+        /** Any thread. Reads that have begun go on; later ones find all revisions compacted. */
+        @Override
+        void close();
+    }
 }

@@ -53,6 +53,7 @@ final class CompactionHashes {
     // Maintenance thread.
     private @Nullable Asked walked;
     private @Nullable HashWalk walk;
+ private @Nullable ReadScope scope;
 
     CompactionHashes(StoreState store, RecordStore records, long mostBytes) {
         this.store = store;
@@ -104,9 +105,18 @@ final class CompactionHashes {
             return true;
         }
         keep(new KvHash(current.value(), walked.previousRevision(), walked.revision()));
+        endWalk();
+        return false;
+    }
+
+    /** Ends the walk under way, if any, and releases its files. Not concurrently with {@link #step}. */
+    void endWalk() {
         walked = null;
         walk = null;
-        return false;
+        if (scope != null) {
+            scope.close();
+            scope = null;
+        }
     }
 
     /** The published compaction that follows on what is done, null if there is none. */
@@ -129,7 +139,8 @@ final class CompactionHashes {
         if (records.sizeBytes() > mostBytes) {
             return null;
         }
-        RecordStore.Snapshot log = records.snapshot();
+        scope = ReadScope.open(store);
+ RecordStore.Snapshot log = scope.snapshot();
         // As in etcd: if nothing at all is to be kept, what the compaction before had kept still counts.
         boolean keepsAny =
                 log.cursor(compaction.revision(), compaction.revision()).next() != null

@@ -12,7 +12,8 @@ import java.util.NoSuchElementException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys that one delete removed, ascending. Apply thread, until the commit; views taken from it may go anywhere.
+ * The keys that one delete removed, ascending. Apply thread, until the commit; views taken from it are valid
+ * until the transaction ends.
  *
  * <p>One delete may remove millions of keys. What has to be known of them is in their tombstones, which follow each
  * other in the frame under construction, so nothing is kept here but where they begin and which keys had leases.

@@ -12,7 +12,7 @@ import java.lang.foreign.ValueLayout;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A change in the form in which etcd stores it. Immutable; any thread; valid as long as it is held.
+ * A change in the form in which etcd stores it. Immutable; any thread; valid while its snapshot is open.
  *
  * <pre>
  *   a put       RevisionKey    KeyValue: key, create, mod, version, value, lease

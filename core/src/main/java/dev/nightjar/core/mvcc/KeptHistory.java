@@ -4,25 +4,37 @@
  */
 package dev.nightjar.core.mvcc;
 
-import dev.nightjar.core.storage.RecordStore;
 import org.jspecify.annotations.Nullable;
+import dev.nightjar.core.storage.RecordStore;
 
-/** The history as it was at one moment, whatever is compacted since. See {@link ChangeSource#kept}. */
-record KeptHistory(
-        RecordStore.Snapshot records, ReplacedRecords replaced, long compactedRevision, long publishedRevision)
-        implements ChangeHistory {
+/**
+ * The history as it was at one moment, whatever is compacted since. See {@link ChangeSource#kept}. Each read holds its
+ * own references, so the history can be closed while another thread scans it.
+ */
+record KeptHistory(ReadScope scope, RecordStore.Snapshot records, long firstRevision, long publishedRevision)
+        implements ChangeSource.Kept {
+    @Override
+    public long compactedRevision() {
+        return scope.isClosed() ? Long.MAX_VALUE : firstRevision;
+    }
 
     @Override
     public long scan(long fromRevision, long toRevision, Visitor visitor) {
-        return fromRevision < compactedRevision
-                ? -1
-                : records.scan(fromRevision, toRevision, record -> visitor.visit(new Change(record, replaced)));
+        try (ReadScope own = scope.tryShare()) {
+            if (own == null || fromRevision < firstRevision) {
+                return -1;
+            }
+            return records.scan(fromRevision, toRevision, record -> visitor.visit(new Change(record, own)));
+        }
     }
 
     @Override
     public @Nullable RevisionChanges revisions(long fromRevision, long toRevision) {
-        return fromRevision < compactedRevision
-                ? null
-                : new StoredRevision(records, replaced, fromRevision, toRevision);
+        return fromRevision < firstRevision ? null : StoredRevision.tryOpen(scope, records, fromRevision, toRevision);
+    }
+
+    @Override
+    public void close() {
+        scope.close();
     }
 }

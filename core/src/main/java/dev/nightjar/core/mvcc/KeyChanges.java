@@ -78,7 +78,7 @@ final class KeyChanges extends EntryWalk {
      *
      * @return the revision of the change at which the visitor stopped, or the one behind all
      */
-    long show(RecordStore.Places records, ReplacedRecords replaced, ChangeHistory.Visitor visitor) {
+    long show(RecordStore.Places records, ReadScope scope, ChangeHistory.Visitor visitor) {
         Arrays.sort(found, 0, size, Comparator.comparingLong(Found::revision));
         int next = 0;
         while (next < size) {
@@ -89,7 +89,7 @@ final class KeyChanges extends EntryWalk {
             }
             together.sort(Comparator.comparingInt(StoredRecord::sub));
             for (StoredRecord record : together) {
-                if (!visitor.visit(new Change(record, replaced))) {
+                if (!visitor.visit(new Change(record, scope))) {
                     return revision;
                 }
             }

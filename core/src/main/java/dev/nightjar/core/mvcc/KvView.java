@@ -12,7 +12,7 @@ import java.nio.ByteBuffer;
 
 /**
  * One KeyValue as it is stored: the encoded message lies in a mapped segment and is copied from there. Immutable; any
- * thread; stays valid as long as it is held, also after compaction.
+ * thread; valid, like the buffers that it returns, until the read that produced it ends.
  *
  * <p>Field order of the encoded message: key, create_revision, mod_revision, version, lease (if not 0), value (if not
  * empty). Numbers are decoded when they are asked for. Every method that exposes the value verifies its checksum.
@@ -41,7 +41,11 @@ public final class KvView {
         this.length = record.bodyLength();
     }
 
-    public long createRevision() {
+    KvView copyToHeap() {
+ return new KvView(record.copyToHeap());
+}
+
+public long createRevision() {
         return number(TAG_CREATE);
     }
 
@@ -93,6 +97,13 @@ public final class KvView {
     /** The same without the value field. */
     public ByteBuffer encodedWithoutValue() {
         return slice(0, prefixLength);
+    }
+
+    /** A copy of the encoded KeyValue, with or without the value field. */
+    public byte[] toByteArray(boolean withoutValue) {
+        byte[] copy = new byte[withoutValue ? prefixLength : length];
+        copyEncoded(copy, 0, copy.length);
+        return copy;
     }
 
     /** Copies the first {@code count} bytes of the encoded KeyValue into {@code target} from {@code offset} on. */

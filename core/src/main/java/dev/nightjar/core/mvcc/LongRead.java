@@ -26,8 +26,7 @@ public interface LongRead extends AutoCloseable {
     void copy(ByteBuffer target);
 
     /**
-     * Whether a compaction has passed the revision that is read: its work, or the room on the disk that it has made,
-     * waits for this. Any thread.
+     * Whether a compaction waits for this read, or the read keeps the disk space of deleted files in use. Any thread.
      */
     boolean holdsCompaction();
 

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.mvcc;
 
+import java.util.function.Function;
+
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.RecordStore;
 import java.io.IOException;
@@ -38,7 +40,7 @@ public final class MvccStore implements AutoCloseable {
 
     private final BatchGate gate;
     private final StoreChanges changes = new StoreChanges(this);
-    private final PastIndexes past = new PastIndexes();
+    private final ReplacedStates replaced;
 
     /** What readers see. Always the same one, unless a snapshot comes from another member. */
     private volatile StoreState state;
@@ -46,7 +48,8 @@ public final class MvccStore implements AutoCloseable {
     /** What is written to: a later one than readers see only from {@link #install} to {@link #publish}. Apply thread. */
     private StoreState written;
 
-    private MvccStore(StoreState state, BatchGate gate) {
+    private MvccStore(StoreState state, BatchGate gate, Executor background) {
+ this.replaced = new ReplacedStates(background);
         this.gate = gate;
         this.state = state;
         this.written = state;
@@ -60,7 +63,8 @@ public final class MvccStore implements AutoCloseable {
      * @throws IOException if they cannot be read, or not be given back after a failure
      */
     public static MvccStore open(RecordStore records, RowTable... tables) throws IOException {
-        return open(records, NO_HELPER, tables);
+        BatchGate gate = new BatchGate();
+ return new MvccStore(StoreState.open(records, gate, NO_HELPER, tables), gate, Runnable::run);
     }
 
     /**
@@ -70,7 +74,7 @@ public final class MvccStore implements AutoCloseable {
      */
     public static MvccStore open(RecordStore records, Executor helper, RowTable... tables) throws IOException {
         BatchGate gate = new BatchGate();
-        return new MvccStore(StoreState.open(records, gate, helper, tables), gate);
+        return new MvccStore(StoreState.open(records, gate, helper, tables), gate, helper);
     }
 
     // ---- any thread
@@ -110,25 +114,37 @@ public final class MvccStore implements AutoCloseable {
         return state.records().sizeBytes();
     }
 
-    /** Bytes of files that have been deleted, but whose room comes back only when nobody can read them any more. */
-    public long removedBytes() {
-        return state.records().removedBytes();
-    }
+    
 
-    /** Bytes of the records that a reader can still reach. */
+    /** Bytes of files that have been deleted, but whose room comes back only when nobody can read them any more. */
+public long removedBytes() {
+ return state.records().removedBytes() + replaced.diskBytes();
+}
+
+/** Bytes of the records that a reader can still reach. */
     public long sizeInUseBytes() {
         return state.sizeInUseBytes();
     }
 
     /**
-     * Reads a range.
+     * Reads a small range and copies the result to the heap.
      *
      * @throws RevisionCompactedException if the asked revision is below the compacted one
      * @throws FutureRevisionException if the asked revision is above the published one
      */
     public RangeResult range(RangeQuery query) {
-        StoreState now = state;
-        return new RangeReader(now, now.published(), query).read();
+        return range(query, RangeResult::copyToHeap);
+    }
+
+    /**
+     * Like {@link #range(RangeQuery)} without the copy.
+     *
+     * @param reader must not keep the key-values or their buffers, which are valid only during the call
+     */
+    public <T extends @Nullable Object> T range(RangeQuery query, Function<RangeResult, T> reader) {
+        try (ReadScope scope = openScope()) {
+            return reader.apply(new RangeReader(scope.state(), new PublishedSource(scope), query).read());
+        }
     }
 
     /** Whether the number of keys in a range is known at once at the published revision; if not, it takes a walk. */
@@ -155,7 +171,9 @@ public final class MvccStore implements AutoCloseable {
      * @throws RevisionCompactedException if the revision is below the compacted one
      */
     public ReadView view(long revision) {
-        return state.view(revision);
+        try (ReadScope scope = openScope()) {
+ return scope.state().view(revision);
+}
     }
 
     /**
@@ -174,11 +192,15 @@ public final class MvccStore implements AutoCloseable {
      */
     public @Nullable RangeCursor shortCursor(RangeQuery query, long mostKeys, MemoryBudget budget) {
         RangeCursor cursor = cursor(query).lookingAtMost(mostKeys).measure(budget);
-        return cursor.gaveUp() ? null : cursor;
+        if (cursor.gaveUp()) {
+ cursor.close();
+ return null;
+}
+ return cursor;
     }
 
     /**
-     * Finds and measures the first keys of a range, in key order.
+     * Finds and measures the first keys of a range, in key order; to be closed.
      *
      * @param query without filter, with a limit up to {@link RangeCursor#KEPT_PLACES}
      * @param targetBytes where the piece ends, with the key that brings it there
@@ -191,8 +213,8 @@ public final class MvccStore implements AutoCloseable {
     }
 
     private RangeCursor cursor(RangeQuery query) {
-        StoreState now = state;
-        return new RangeCursor(now, now.published(), query);
+        ReadScope scope = openScope();
+ return new RangeCursor(scope, new PublishedSource(scope), query);
     }
 
     /**
@@ -207,12 +229,16 @@ public final class MvccStore implements AutoCloseable {
      * @throws java.util.concurrent.CancellationException if nobody wanted it any more
      */
     public KvHash hash(long revision, BooleanSupplier canceled) {
-        return state.hash(revision, canceled);
+        try (ReadScope scope = openScope()) {
+ return scope.state().hash(revision, canceled);
+}
     }
 
     /** The same without what is known of compactions: from equal histories, compacted to one revision, equal hashes. */
     public KvHash computeHash(long revision, BooleanSupplier canceled) {
-        return state.computeHash(revision, canceled);
+        try (ReadScope scope = openScope()) {
+ return scope.state().computeHash(revision, canceled);
+}
     }
 
     /**
@@ -221,7 +247,7 @@ public final class MvccStore implements AutoCloseable {
      * @return the applied index that survives a power loss from now on
      */
     public long sync() throws IOException {
-        past.release();
+        
         return state.records().sync();
     }
 
@@ -337,9 +363,19 @@ public final class MvccStore implements AutoCloseable {
      */
     public void install(Path checkpoint, RowTable... tables) throws IOException {
         StoreState later = written.openLater(checkpoint, gate, tables);
-        written.compaction().end(later);
+        boolean switched = false;
+        try {
+            written.compaction().end(later);
+            switched = true;
+        } finally {
+            if (!switched) {
+                later.discard(); // not close: its files may already be the ones that the next start finds
+            }
+        }
         gate.enter();
-        past.add(written);
+        if (written != state) {
+            replaced.add(written); // installed, but never published
+        }
         written = later;
     }
 
@@ -350,7 +386,7 @@ public final class MvccStore implements AutoCloseable {
         StoreState before = state;
         if (before != newest) {
             state = newest;
-            before.past();
+            replaced.add(before);
         }
         gate.leave();
     }
@@ -374,18 +410,28 @@ public final class MvccStore implements AutoCloseable {
      */
     @Override
     public void close() throws IOException {
-        try (past) {
+        if (written != state) {
+ StoreState before = state;
+ state = written;
+ replaced.add(before);
+}
+ try (replaced) {
             written.close();
         }
     }
 
-    /** States that a snapshot has replaced and somebody may still read. */
-    int pastStates() {
-        past.release();
-        return past.count();
+    
+
+    /** Opens a read of the state that readers see now. */
+    ReadScope openScope() {
+        ReadScope scope = ReadScope.tryOpen(state);
+        while (scope == null) {
+            scope = ReadScope.tryOpen(state);
+        }
+        return scope;
     }
 
-    /** What readers see now; whoever needs several parts of it asks once. */
+    /** What readers see now, without a reference: its index and records need {@link #openScope}. */
     StoreState state() {
         return state;
     }

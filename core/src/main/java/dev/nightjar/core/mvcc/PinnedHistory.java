@@ -16,26 +16,30 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PinnedHistory implements AutoCloseable {
 
-    private final StoreState store;
+    private final ReadScope scope;
+private final StoreState store;
     private final RecordStore.Snapshot log;
     private final FrameInfo state;
     private final AtomicBoolean open = new AtomicBoolean(true);
 
-    /** Takes over a pin of the compacted revision. */
-    private PinnedHistory(StoreState store, RecordStore.Snapshot log, FrameInfo state) {
-        this.store = store;
+    /** Takes over the scope and a pin of the compacted revision. */
+    private PinnedHistory(ReadScope scope, RecordStore.Snapshot log, FrameInfo state) {
+ this.scope = scope;
+ this.store = scope.state();
         this.log = log;
         this.state = state;
     }
 
     /** All that is kept now, up to the published revision; to be closed. */
     public static PinnedHistory of(MvccStore store) {
-        StoreState now = store.state();
+        ReadScope scope = store.openScope();
+ StoreState now = scope.state();
         long stamp = now.lock().readLock();
         try {
-            FrameInfo state = now.visible();
+            RecordStore.Snapshot log = scope.snapshot();
+FrameInfo state = now.visible();
             now.pins().pin(state.compactedRevision());
-            return new PinnedHistory(now, now.records().snapshot(), state);
+            return new PinnedHistory(scope, log, state);
         } finally {
             now.lock().unlockRead(stamp);
         }
@@ -79,7 +83,7 @@ public final class PinnedHistory implements AutoCloseable {
     public boolean holdsSpace() {
         return open.get()
                 && (store.hasPassed(state.compactedRevision())
-                        || store.records().removedBytes() > 0);
+                        || scope.holdsDeletedFiles());
     }
 
     /** Lets compaction pass. Further calls do nothing. */
@@ -87,6 +91,7 @@ public final class PinnedHistory implements AutoCloseable {
     public void close() {
         if (open.getAndSet(false)) {
             store.pins().unpin(state.compactedRevision());
+ scope.close();
         }
     }
 }

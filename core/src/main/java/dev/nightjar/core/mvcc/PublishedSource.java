@@ -11,16 +11,16 @@ import org.jspecify.annotations.Nullable;
 final class PublishedSource implements RangeReader.Source {
 
     private final StoreState store;
-    private final RecordStore records;
+    private final ReadScope scope;
 
-    PublishedSource(StoreState store, RecordStore records) {
-        this.store = store;
-        this.records = records;
-    }
+    PublishedSource(ReadScope scope) {
+ this.store = scope.state();
+ this.scope = scope;
+}
 
     @Override
     public RecordStore.Places places() {
-        return records.snapshot();
+        return scope.snapshot();
     }
 
     @Override
@@ -36,6 +36,6 @@ final class PublishedSource implements RangeReader.Source {
 
     @Override
     public RecordStore.Snapshot log() {
-        return records.snapshot();
+        return scope.snapshot();
     }
 }

@@ -46,7 +46,8 @@ public final class RangeCursor implements LongRead {
 
     private byte tag = TAG_KV;
 
-    private final StoreState store;
+    private final ReadScope scope;
+private final StoreState store;
     private final RangeReader.Source reader;
     private final RangeQuery query;
     private final RangeWalk walk;
@@ -74,8 +75,10 @@ public final class RangeCursor implements LongRead {
 
     private long copiedBytes;
 
-    RangeCursor(StoreState store, RangeReader.Source reader, RangeQuery query) {
-        this.store = store;
+    /** @param scope closed with the cursor */
+ RangeCursor(ReadScope scope, RangeReader.Source reader, RangeQuery query) {
+ this.scope = scope;
+ this.store = scope.state();
         this.reader = reader;
         this.query = query;
         this.walk = new RangeWalk(store, reader, query);
@@ -203,6 +206,19 @@ public final class RangeCursor implements LongRead {
      * bytes.
      */
     RangeCursor measurePiece(long targetBytes, boolean counts) {
+        boolean measured = false;
+        try {
+            measureFirstKeys(targetBytes, counts);
+            measured = true;
+            return this;
+        } finally {
+            if (!measured) {
+                close();
+            }
+        }
+    }
+
+    private void measureFirstKeys(long targetBytes, boolean counts) {
         long most = query.limit();
         if (most <= 0 || most > KEPT_PLACES) {
             throw new IllegalArgumentException("a piece of " + most + " keys");
@@ -225,7 +241,6 @@ public final class RangeCursor implements LongRead {
         });
         more = full[0];
         records = kept();
-        return this;
     }
 
     private RecordSource kept() {
@@ -313,7 +328,7 @@ public final class RangeCursor implements LongRead {
         record.verifyBody(partAt, count);
         partAt += count;
         if (partAt == partEnd) {
-            part = null; // lets go of the file
+            part = null;
         }
         return count;
     }
@@ -343,7 +358,7 @@ public final class RangeCursor implements LongRead {
 
     /** A compaction that waits for the revision can go on if there is memory for the places that are left. */
     private void letCompactionPass() {
-        if (records instanceof RecordSource.Walked walked && holdsCompaction()) {
+        if (records instanceof RecordSource.Walked walked && store.hasPassed(walk.revision())) {
             long needed = walked.left() * Long.BYTES;
             if (budget.take(needed)) {
                 restBytes = needed;
@@ -355,14 +370,15 @@ public final class RangeCursor implements LongRead {
 
     @Override
     public boolean holdsCompaction() {
-        return open && store.hasPassed(walk.revision());
+        return open && (store.hasPassed(walk.revision()) || scope.holdsDeletedFiles());
     }
 
     @Override
     public void close() {
         open = false;
         walk.unpin();
-        budget.release(restBytes);
+        scope.close();
+budget.release(restBytes);
         restBytes = 0;
         SortedPlaces sort = sorted;
         if (sort != null) {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+
 import dev.nightjar.core.storage.RecordStore;
 import java.util.List;
 import java.util.function.Predicate;
@@ -93,8 +94,9 @@ final class RangeReader {
         });
     }
 
-    private RangeResult readRange() {
-        try (RangeCursor cursor = new RangeCursor(store, source, query).measure(MemoryBudget.UNLIMITED)) {
+    /** The records belong to the source's scope, so they outlive the cursor. */
+private RangeResult readRange() {
+        try (RangeCursor cursor = new RangeCursor(ReadScope.open(store), source, query).measure(MemoryBudget.UNLIMITED)) {
             return new RangeResult(cursor.revision(), cursor.count(), cursor.more(), cursor.views());
         }
     }

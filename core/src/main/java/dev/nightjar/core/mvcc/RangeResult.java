@@ -14,4 +14,9 @@ import java.util.List;
  * @param more whether the limit cut keys off
  * @param kvs the keys in the asked order
  */
-public record RangeResult(long revision, long count, boolean more, List<KvView> kvs) {}
+public record RangeResult(long revision, long count, boolean more, List<KvView> kvs) {
+    /** A copy that stays valid after the read has ended. */
+    RangeResult copyToHeap() {
+        return new RangeResult(revision, count, more, kvs.stream().map(KvView::copyToHeap).toList());
+    }
+}

@@ -24,17 +24,7 @@ public final class ReadEstimate {
      */
     public long heldBytes(RangeQuery query) {
         if (query.isSingleKey()) {
-            StoreState now = store.state();
-            RecordStore.Places places;
-            long place;
-            long stamp = now.lock().readLock();
-            try {
-                places = now.records().snapshot();
-                place = now.index().find(query.key(), now.publishedRevision());
-            } finally {
-                now.lock().unlockRead(stamp);
-            }
-            return place == 0 ? 0 : RangeWalk.record(places, place).bodyLength();
+            return store.range(RangeQuery.of(query.key()), found -> found.kvs().isEmpty() ? 0 : found.kvs().getFirst().encodedLength());
         }
         if (countEntries(query, query.limit() + 1, MAX_SKIPPED_ENTRIES) > MAX_SKIPPED_ENTRIES) {
             return Integer.MAX_VALUE;
@@ -55,7 +45,8 @@ public final class ReadEstimate {
 
     /** Stops at the end of the chunk in which {@code keys} existing keys or over {@code enough} entries are seen. */
     private long countEntries(RangeQuery query, long keys, long enough) {
-        StoreState now = store.state();
+        try (ReadScope scope = store.openScope()) {
+StoreState now = scope.state();
         EntryCounter counter = new EntryCounter(query, now.publishedRevision());
         while (!counter.isDone() && counter.keys < keys && counter.entries <= enough) {
             long stamp = now.lock().readLock();
@@ -66,6 +57,7 @@ public final class ReadEstimate {
             }
         }
         return counter.entries;
+}
     }
 
     private static final class EntryCounter extends EntryWalk {

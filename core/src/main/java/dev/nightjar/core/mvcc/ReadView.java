@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+
 import dev.nightjar.core.storage.RecordStore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
@@ -17,14 +18,14 @@ import org.jspecify.annotations.Nullable;
 public final class ReadView implements AutoCloseable {
 
     private final StoreState store;
-    private final RangeReader.Source published;
+    private final ReadScope scope;
     private final long revision;
     private final AtomicBoolean open = new AtomicBoolean(true);
 
-    /** Takes over a pin of the revision. */
-    ReadView(StoreState store, RangeReader.Source published, long revision) {
-        this.store = store;
-        this.published = published;
+    /** Takes over the scope and a pin of the revision. */
+ ReadView(ReadScope scope, long revision) {
+ this.store = scope.state();
+ this.scope = scope;
         this.revision = revision;
     }
 
@@ -43,12 +44,12 @@ public final class ReadView implements AutoCloseable {
             return store.view(lowest);
         }
         store.pins().pin(revision);
-        return new ReadView(store, published, revision);
+        return new ReadView(ReadScope.open(store), revision);
     }
 
-    /** Reads a range at a published revision of the view. */
+    /** Reads a range at a published revision of the view. The result is valid until the view is closed. */
     public RangeResult range(RangeQuery query) {
-        return new RangeReader(store, new Source(null), query).read();
+        return new RangeReader(store, new Source(scope, null), query).read();
     }
 
     /**
@@ -56,7 +57,7 @@ public final class ReadView implements AutoCloseable {
      * them.
      */
     public void walk(RangeQuery query, Predicate<KvView> visitor) {
-        new RangeReader(store, new Source(null), query).walk(visitor);
+        new RangeReader(store, new Source(scope, null), query).walk(visitor);
     }
 
     /**
@@ -67,7 +68,8 @@ public final class ReadView implements AutoCloseable {
      * @throws ReadTooLargeException if the budget has no room
      */
     public RangeCursor cursor(RangeQuery query, @Nullable ChangedKeys changed, MemoryBudget budget) {
-        return new RangeCursor(store, new Source(changed), query).measure(budget);
+        ReadScope own = ReadScope.open(store);
+ return new RangeCursor(own, new Source(own, changed), query).measure(budget);
     }
 
     /** Whether a compaction has passed the view's revision, and cannot do its work because of it. */
@@ -80,14 +82,17 @@ public final class ReadView implements AutoCloseable {
     public void close() {
         if (open.getAndSet(false)) {
             store.pins().unpin(revision);
+ scope.close();
         }
     }
 
     /** The published state, with revisions that compaction has passed. */
     private final class Source implements RangeReader.Source {
-        private final @Nullable ChangedKeys changed;
+        private final RangeReader.Source published;
+private final @Nullable ChangedKeys changed;
 
-        Source(@Nullable ChangedKeys changed) {
+        Source(ReadScope scope, @Nullable ChangedKeys changed) {
+ this.published = new PublishedSource(scope);
             this.changed = changed;
         }
 

@@ -119,7 +119,7 @@ sealed interface RecordSource {
                     return record;
                 }
             }
-            places = null; // lets go of the files
+            
             return null;
         }
 

@@ -4,55 +4,40 @@
  */
 package dev.nightjar.core.mvcc;
 
-import dev.nightjar.core.storage.StoredRecord;
 import org.jspecify.annotations.Nullable;
+import dev.nightjar.core.storage.StoredRecord;
 
 /**
  * Finds the records that changes have replaced. A change names the place that its key's record had then; if that file
  * is gone, the record has moved, and the index knows where, unless compaction has forgotten it. Any thread.
  */
 final class ReplacedRecords {
+    private ReplacedRecords() {}
 
-    private final StoreState store;
-
-    ReplacedRecords(StoreState store) {
-        this.store = store;
-    }
-
-    /** See {@link ChangeSource#previous}. */
-    byte @Nullable [] previous(Change change) {
-        byte[] cached = change.cachedPrevious();
-        if (cached != null || change.previousPlace() == 0) {
-            return cached;
-        }
-        StoredRecord record = find(change.key(), change.revision() - 1, change.previousPlace());
-        return record == null ? null : record.body();
-    }
-
-    /** See {@link ChangeSource#previousLength}. */
-    int previousLength(Change change) {
-        if (change.previousPlace() == 0) {
-            return -1;
-        }
-        StoredRecord record = find(change.key(), change.revision() - 1, change.previousPlace());
-        return record == null ? -1 : record.bodyLength();
+    /**
+     * The record that a change replaced, null if there is none. The scope may be of a later state than the change, in
+     * whose files the change's place means nothing.
+     */
+    static @Nullable StoredRecord find(ReadScope scope, Change change) {
+        long hint = change.origin() == scope.state() ? change.previousPlace() : 0;
+        return find(scope, change.key(), change.revision() - 1, hint);
     }
 
     /**
      * The record that a key has at a revision, null if there is none.
      *
-     * @param hint where it was last known to be
+     * @param hint where it was last known to be, 0 if unknown
      */
-    @Nullable
-    StoredRecord find(byte[] key, long revision, long hint) {
-        StoredRecord record = store.records().snapshot().read(hint);
+    static @Nullable StoredRecord find(ReadScope scope, byte[] key, long revision, long hint) {
+        StoredRecord record = hint == 0 ? null : scope.snapshot().read(hint);
         if (record != null) {
             return record;
         }
+        StoreState store = scope.state();
         long stamp = store.lock().readLock();
         try {
             long place = store.index().find(key, revision);
-            return place == 0 ? null : store.records().snapshot().read(place);
+            return place == 0 ? null : scope.snapshot().read(place);
         } finally {
             store.lock().unlockRead(stamp);
         }

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * The changes of consecutive revisions in order of execution, one after the other, as they were when this was made,
  * whatever is compacted meanwhile. For one thread at a time, which may pause anywhere.
  */
-public interface RevisionChanges {
+public interface RevisionChanges extends AutoCloseable {
     /** The next change, null at the end. */
     @Nullable
     Change next();
@@ -23,4 +23,8 @@ public interface RevisionChanges {
 
     /** See {@link ChangeSource#previous}; of the change that came last. */
     byte @Nullable [] previous(Change change);
+
+    /** Releases the files. Idempotent. */
+    @Override
+    void close();
 }

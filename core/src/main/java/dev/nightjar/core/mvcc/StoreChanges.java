@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.storage.StoredRecord;
+
 import dev.nightjar.core.storage.RecordStore;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -31,20 +33,21 @@ final class StoreChanges implements ChangeSource {
 
     @Override
     public long scan(long fromRevision, long toRevision, Visitor visitor) {
-        StoreState state = store.state();
-        // First the records, then the check: what compaction takes away later is still in the snapshot.
-        RecordStore.Snapshot snapshot = state.records().snapshot();
-        if (fromRevision < state.compactedRevision()) {
-            return -1;
+        try (ReadScope scope = store.openScope()) {
+            // First the records, then the check: what compaction takes away later is still in the snapshot.
+            RecordStore.Snapshot snapshot = scope.snapshot();
+            if (fromRevision < scope.state().compactedRevision()) {
+                return -1;
+            }
+            return snapshot.scan(fromRevision, toRevision, record -> visitor.visit(new Change(record, scope)));
         }
-        ReplacedRecords replaced = state.replacedRecords();
-        return snapshot.scan(fromRevision, toRevision, record -> visitor.visit(new Change(record, replaced)));
     }
 
     @Override
     public long scanKeys(byte[] from, byte @Nullable [] end, long fromRevision, long toRevision, Visitor visitor) {
-        StoreState state = store.state();
-        KeyChanges changes = new KeyChanges(from, end, fromRevision, toRevision);
+        try (ReadScope scope = store.openScope()) {
+StoreState state = scope.state();
+ KeyChanges changes = new KeyChanges(from, end, fromRevision, toRevision);
         RecordStore.Snapshot snapshot;
         long stamp = state.lock().readLock();
         try {
@@ -54,39 +57,58 @@ final class StoreChanges implements ChangeSource {
             if (!changes.find(state.index())) {
                 return MANY;
             }
-            snapshot = state.records().snapshot();
-        } finally {
+            snapshot = scope.snapshot();
+ } finally {
             state.lock().unlockRead(stamp);
         }
-        return changes.show(snapshot, state.replacedRecords(), visitor);
+        return changes.show(snapshot, scope, visitor);
     }
+}
 
     @Override
     public @Nullable RevisionChanges revisions(long fromRevision, long toRevision) {
-        StoreState state = store.state();
-        RecordStore.Snapshot snapshot = state.records().snapshot();
-        return fromRevision < state.compactedRevision()
-                ? null
-                : new StoredRevision(snapshot, state.replacedRecords(), fromRevision, toRevision);
+        try (ReadScope scope = store.openScope()) {
+            RecordStore.Snapshot snapshot = scope.snapshot();
+            return fromRevision < scope.state().compactedRevision()
+                    ? null
+                    : StoredRevision.tryOpen(scope, snapshot, fromRevision, toRevision);
+        }
     }
 
     @Override
-    public ChangeHistory kept() {
-        StoreState state = store.state();
+    public Kept kept() {
+        ReadScope scope = store.openScope();
+        StoreState state = scope.state();
         return new KeptHistory(
-                state.records().snapshot(),
-                state.replacedRecords(),
-                state.compactedRevision(),
-                state.batch().current().revision());
+                scope, scope.snapshot(), state.compactedRevision(), state.batch().current().revision());
     }
 
     @Override
     public byte @Nullable [] previous(Change change) {
-        return Objects.requireNonNull(change.replaced()).previous(change);
+        byte[] cached = change.cachedPrevious();
+        if (cached != null || change.previousPlace() == 0) {
+            return cached;
+        }
+        try (ReadScope scope = openScope(change)) {
+            StoredRecord record = ReplacedRecords.find(scope, change);
+            return record == null ? null : record.body();
+        }
     }
 
     @Override
     public int previousLength(Change change) {
-        return Objects.requireNonNull(change.replaced()).previousLength(change);
+        if (change.previousPlace() == 0) {
+            return -1;
+        }
+        try (ReadScope scope = openScope(change)) {
+            StoredRecord record = ReplacedRecords.find(scope, change);
+            return record == null ? -1 : record.bodyLength();
+        }
+    }
+
+    /** A change can outlive its state. The snapshot that replaced the state has the same history. */
+    private ReadScope openScope(Change change) {
+        ReadScope origin = ReadScope.tryOpen(Objects.requireNonNull(change.origin()));
+        return origin == null ? store.openScope() : origin;
     }
 }

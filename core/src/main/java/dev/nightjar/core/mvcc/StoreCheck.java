@@ -34,12 +34,13 @@ public final class StoreCheck {
      * @throws IOException if a file cannot be read
      */
     public static long check(FileSystem files, Path root, Consumer<CheckResult> report) throws IOException {
-        StoredLog log = LogCheck.check(files, root, report);
+        try (StoredLog log = LogCheck.check(files, root, report)) {
         if (log == null) {
             return 0;
         }
         report.accept(checkImage(log));
         return log.last().appliedIndex();
+}
     }
 
     /**

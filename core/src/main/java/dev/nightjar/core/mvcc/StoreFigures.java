@@ -44,10 +44,12 @@ public record StoreFigures(
      * @throws IOException also if a file cannot be read
      */
     public static StoreFigures read(FileSystem files, Path root) throws IOException {
-        StoredLog log = StoredLog.open(files, root);
-        if (log == null) {
-            return new StoreFigures(0, FrameInfo.FRESH, 0, 0, 0, 0, -1, 0);
+        try (StoredLog log = StoredLog.open(files, root)) {
+            return log == null ? new StoreFigures(0, FrameInfo.FRESH, 0, 0, 0, 0, -1, 0) : of(log);
         }
+    }
+
+    private static StoreFigures of(StoredLog log) throws IOException {
         try (ImageReader image = log.image()) {
             return of(log, image);
         } catch (CorruptStoreException e) {

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.storage.RefCount;
+
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.ImageReader;
@@ -23,7 +25,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A snapshot from another member is opened as a second one beside it, which then takes its place as a whole. Places
  * mean something only together with the files that they were made for, so whoever has begun to read one state ends with
- * it: nothing here changes any more then, and files and memory last until nobody refers to it.
+ * it: nothing here changes any more then, and its files and index are freed when its last
+ * {@link ReadScope} is closed.
  */
 final class StoreState {
 
@@ -38,8 +41,7 @@ final class StoreState {
 
     private final ReadPins pins = new ReadPins();
     private final UnpublishedCounts unpublished = new UnpublishedCounts();
-    private final PublishedSource published;
-    private final ReplacedRecords replaced;
+    
     private final Compaction compaction;
     private final CompactionHashes compactionHashes;
     /** Bytes of the changes that somebody can still reach. */
@@ -56,14 +58,18 @@ final class StoreState {
     /** Whether readers who come now see a later one. */
     private volatile boolean isPast;
 
+    /** One for the store, until it replaces this state, and one for each {@link ReadScope}. */
+    private final RefCount references = new RefCount();
+
+    private volatile Runnable onRelease = () -> {};
+
     private StoreState(RecordStore records, KeyIndex index, Rows rows, BatchGate gate) {
         this.records = records;
         this.index = index;
         this.rows = rows;
         this.batch = new WriteBatch(records, rows, gate);
         this.visible = batch.current();
-        this.replaced = new ReplacedRecords(this);
-        this.published = new PublishedSource(this, records);
+        
         this.compactionHashes = new CompactionHashes(this, records, CompactionHashes.MOST_BYTES);
         this.compaction = new Compaction(this, records, bytesInUse, compactionHashes);
     }
@@ -157,7 +163,7 @@ final class StoreState {
         return isPast || compactedRevision() > revision;
     }
 
-    /** See {@link MvccStore#view}. */
+    /** See {@link MvccStore#view}. The caller holds a reference to the state. */
     ReadView view(long revision) {
         long stamp = lock.readLock();
         try {
@@ -166,7 +172,7 @@ final class StoreState {
                 throw new RevisionCompactedException(compactedRevision());
             }
             pins.pin(kept);
-            return new ReadView(this, published, kept);
+            return new ReadView(ReadScope.open(this), kept);
         } finally {
             lock.unlockRead(stamp);
         }
@@ -180,7 +186,9 @@ final class StoreState {
 
     /** See {@link MvccStore#computeHash}. */
     KvHash computeHash(long revision, BooleanSupplier canceled) {
-        return KvHash.of(this, published, revision, canceled);
+        try (ReadScope scope = ReadScope.open(this)) {
+ return KvHash.of(this, new PublishedSource(scope), revision, canceled);
+}
     }
 
     // ---- apply thread
@@ -190,13 +198,17 @@ final class StoreState {
         batch.requireCommitted();
         LeasedKeys walk = new LeasedKeys();
         while (!walk.isDone()) {
-            long stamp = lock.readLock();
-            try {
-                walk.readChunk(index);
-            } finally {
-                lock.unlockRead(stamp);
+            try (ReadScope scope = ReadScope.open(this)) {
+                RecordStore.Snapshot snapshot;
+                long stamp = lock.readLock();
+                try {
+                    snapshot = scope.snapshot();
+                    walk.readChunk(index);
+                } finally {
+                    lock.unlockRead(stamp);
+                }
+                walk.show(snapshot, visitor);
             }
-            walk.show(records.snapshot(), visitor);
         }
     }
 
@@ -220,9 +232,31 @@ final class StoreState {
         }
     }
 
-    /** Readers see a later state from now on. */
-    void past() {
+    /**
+     * Readers see a later state from now on: releases the store's reference.
+     *
+     * @param whenReleased runs on the thread that releases the last reference
+     */
+    void past(Runnable whenReleased) {
         isPast = true;
+        onRelease = whenReleased;
+        release();
+    }
+
+    /** Releases one reference. Any thread. */
+    void release() {
+        if (references.release()) {
+            onRelease.run();
+        }
+    }
+
+    /** Frees the mappings and the index without writing anything. Any thread; once. */
+    void discard() throws IOException {
+        try {
+            records.discard();
+        } finally {
+            closeIndex();
+        }
     }
 
     /** See {@link MvccStore#close}. */
@@ -235,12 +269,16 @@ final class StoreState {
                 compaction.abandonImage();
             }
         } finally {
-            long stamp = lock.writeLock();
-            try {
-                index.close();
-            } finally {
-                lock.unlockWrite(stamp);
-            }
+            closeIndex();
+        }
+    }
+
+    private void closeIndex() {
+        long stamp = lock.writeLock();
+        try {
+            index.close();
+        } finally {
+            lock.unlockWrite(stamp);
         }
     }
 
@@ -254,7 +292,7 @@ final class StoreState {
     KvView replaced(byte[] key, long changeRevision, long place) {
         StoredRecord record = batch.uncommitted(place);
         if (record == null) {
-            record = replaced.find(key, changeRevision - 1, place);
+            record = ReplacedRecords.find(batch.scope(this), key, changeRevision - 1, place);
         }
         if (record == null) {
             throw new IllegalStateException("the replaced record is gone: " + Long.toHexString(place));
@@ -284,14 +322,9 @@ final class StoreState {
         return unpublished;
     }
 
-    /** What readers see. */
-    PublishedSource published() {
-        return published;
-    }
-
-    ReplacedRecords replacedRecords() {
-        return replaced;
-    }
+    RefCount references() {
+ return references;
+}
 
     Compaction compaction() {
         return compaction;

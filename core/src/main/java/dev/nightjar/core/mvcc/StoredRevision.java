@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.mvcc;
 
+import java.util.function.Function;
+
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.StoredRecord;
 import org.jspecify.annotations.Nullable;
@@ -11,23 +13,30 @@ import org.jspecify.annotations.Nullable;
 /** Reads revisions from the records of one snapshot, and what they replaced as far as that has not moved before. */
 final class StoredRevision implements RevisionChanges {
     private final RecordStore.Snapshot snapshot;
-    private final ReplacedRecords replaced;
+    private final ReadScope scope;
     private final long fromRevision;
     private final long toRevision;
     private RecordStore.Cursor cursor;
 
-    StoredRevision(RecordStore.Snapshot snapshot, ReplacedRecords replaced, long fromRevision, long toRevision) {
+    private StoredRevision(ReadScope scope, RecordStore.Snapshot snapshot, long fromRevision, long toRevision) {
         this.snapshot = snapshot;
-        this.replaced = replaced;
+        this.scope = scope;
         this.fromRevision = fromRevision;
         this.toRevision = toRevision;
         cursor = snapshot.cursor(fromRevision, toRevision);
     }
 
+    /** Takes its own references to a snapshot of the scope; returns null if the scope is closed. */
+    static @Nullable StoredRevision tryOpen(
+            ReadScope scope, RecordStore.Snapshot snapshot, long fromRevision, long toRevision) {
+        ReadScope own = scope.tryShare();
+        return own == null ? null : new StoredRevision(own, snapshot, fromRevision, toRevision);
+    }
+
     @Override
     public @Nullable Change next() {
         StoredRecord record = cursor.next();
-        return record == null ? null : new Change(record, replaced);
+        return record == null ? null : new Change(record, scope);
     }
 
     @Override
@@ -37,21 +46,30 @@ final class StoredRevision implements RevisionChanges {
 
     @Override
     public int previousLength(Change change) {
-        StoredRecord record = before(change);
-        return record == null ? -1 : record.bodyLength();
+        return readPrevious(change, record -> record == null ? -1 : record.bodyLength());
     }
 
     @Override
     public byte @Nullable [] previous(Change change) {
-        StoredRecord record = before(change);
-        return record == null ? null : record.body();
+        return readPrevious(change, record -> record == null ? null : record.body());
     }
 
-    private @Nullable StoredRecord before(Change change) {
+    private <T extends @Nullable Object> T readPrevious(Change change, Function<@Nullable StoredRecord, T> read) {
         if (change.previousPlace() == 0) {
-            return null;
+            return read.apply(null);
         }
         StoredRecord record = snapshot.read(change.previousPlace());
-        return record != null ? record : replaced.find(change.key(), change.revision() - 1, change.previousPlace());
+        if (record != null) {
+            return read.apply(record);
+        }
+        // A scope of its own, so that a long response does not accumulate newer snapshots.
+        try (ReadScope lookup = ReadScope.open(scope.state())) {
+            return read.apply(ReplacedRecords.find(lookup, change));
+        }
+    }
+
+    @Override
+    public void close() {
+        scope.close();
     }
 }

@@ -34,6 +34,10 @@ final class WriteBatch {
     private final BatchGate gate;
     private @Nullable Frame frame;
     private @Nullable WriteTxn transaction;
+
+    /** Keeps what the transaction has read mapped; opened by its first read. */
+    private @Nullable ReadScope scope;
+
     private List<Change> changes = new ArrayList<>();
     private long listedBytes;
     /** Changes up to this revision are left out, 0 if none are. */
@@ -84,7 +88,8 @@ final class WriteBatch {
             throw new IllegalStateException("not the open transaction");
         }
         transaction = null;
-        current = new FrameInfo(
+ closeScope();
+ current = new FrameInfo(
                 current.appliedIndex(), current.appliedTerm(), ended.revision(), current.compactedRevision());
     }
 
@@ -146,7 +151,8 @@ final class WriteBatch {
 
     List<Change> commit(long appliedIndex, long appliedTerm) {
         requireBetweenTransactions();
-        current = new FrameInfo(appliedIndex, appliedTerm, current.revision(), current.compactedRevision());
+ closeScope();
+ current = new FrameInfo(appliedIndex, appliedTerm, current.revision(), current.compactedRevision());
         Frame written = frame;
         if (written == null) {
             return List.of();
@@ -193,10 +199,25 @@ final class WriteBatch {
         }
     }
 
+    /** The scope of the apply thread's reads, closed at the end of each transaction and by each commit. */
+    ReadScope scope(StoreState store) {
+        if (scope == null) {
+            scope = ReadScope.open(store);
+        }
+        return scope;
+    }
+
+    private void closeScope() {
+        if (scope != null) {
+            scope.close();
+            scope = null;
+        }
+    }
+
     /** Finds records wherever they are now, also in the frame under construction. */
-    RecordStore.Places places() {
+    RecordStore.Places places(StoreState store) {
         Frame open = frame;
-        RecordStore.Places written = records.snapshot();
+        RecordStore.Places written = scope(store).snapshot();
         return open == null ? written : place -> open.contains(place) ? open.read(place) : written.read(place);
     }
 

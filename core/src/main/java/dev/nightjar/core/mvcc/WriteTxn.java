@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.RecordFields;
 import dev.nightjar.core.storage.RecordStore;
@@ -14,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * One write transaction: all its changes share one main revision, sub revisions count 0, 1, 2 …. Apply thread only; one
  * at a time, closed by {@link #end}. There is no rollback: whoever writes has made all checks before.
+ * The key-values that it reads are valid until it ends.
  */
 public final class WriteTxn {
 
@@ -51,7 +53,7 @@ public final class WriteTxn {
         long stamp = store.lock().readLock();
         try {
             long place = store.index().find(key, revision());
-            return place == 0 ? null : RangeReader.view(store.batch().places(), place);
+            return place == 0 ? null : RangeReader.view(store.batch().places(store), place);
         } finally {
             store.lock().unlockRead(stamp);
         }
@@ -226,7 +228,7 @@ public final class WriteTxn {
         if (store.batch().lists(revision)) {
             store.batch()
                     .changed(new Change(
-                            revision, delete, key, frame.body(place), previousPlace, store.replacedRecords()));
+                            revision, delete, key, frame.body(place), previousPlace, store));
         }
         store.written(frame.nextPlace() - place);
     }
@@ -243,7 +245,7 @@ public final class WriteTxn {
     private final class OwnSource implements RangeReader.Source {
         @Override
         public RecordStore.Places places() {
-            return store.batch().places();
+            return store.batch().places(store);
         }
 
         @Override

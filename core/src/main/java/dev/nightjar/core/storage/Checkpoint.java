@@ -77,7 +77,7 @@ record Checkpoint(long endPosition, FrameInfo last) {
     Recovery.Inspection inspect(FileSystem files, Path directory) throws IOException {
         Recovery.Inspection inspection = Recovery.inspect(new ReadOnlyFileSystem(files), directory, endPosition, true);
         Recovery.Result found = inspection.result();
-        found.closeFiles();
+        found.close();
         Segment end = found.segments().getLast();
         if (end.endPosition() != endPosition || !found.last().equals(last)) {
             throw new CorruptStoreException(end.path(), end.end(), "the log does not end where the checkpoint does");

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.storage;
 
+import java.lang.foreign.Arena;
+
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
@@ -97,12 +99,12 @@ public interface FileSystem {
         void sync() throws IOException;
 
         /**
-         * Maps the first bytes for reading; the file is at least that long. Valid as long as it is reachable.
+         * Maps the first bytes for reading; the file is at least that long. Valid until the arena is closed.
          *
          * <p>Only bytes that have been written may be read from the map. The machine has to find room for any other as
          * it is read, and if the disk is full it ends the process with a signal.
          */
-        MemorySegment map(long bytes) throws IOException;
+        MemorySegment map(long bytes, Arena arena) throws IOException;
 
         @Override
         void close() throws IOException;

@@ -65,7 +65,7 @@ final class Images {
         if (image == null) {
             return null;
         }
-        if (fits(image.head(), new SegmentTable(recovered.segments(), List.of()))) {
+        if (fits(image.head(), new SegmentTable(recovered.segments()))) {
             return image;
         }
         image.close();

@@ -38,7 +38,7 @@ public final class LogCheck {
      * Checks the log of a store, all but what its image says.
      *
      * @param root the store's directory
-     * @return the log; null if there is none, or none that a start would take
+     * @return the log, which the caller closes; null if there is none, or none that a start would take
      */
     public static @Nullable StoredLog check(FileSystem files, Path root, Consumer<CheckResult> report)
             throws IOException {

@@ -125,7 +125,7 @@ final class Packing {
         Segment unfinished = state == State.COPYING ? target : null;
         reset();
         if (unfinished != null) {
-            unfinished.closeFile();
+            unfinished.close();
             log.options().files().delete(unfinished.path());
         }
     }

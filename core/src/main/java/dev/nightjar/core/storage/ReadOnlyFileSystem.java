@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.storage;
 
+import java.lang.foreign.Arena;
+
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
@@ -89,8 +91,8 @@ final class ReadOnlyFileSystem implements FileSystem {
         }
 
         @Override
-        public MemorySegment map(long bytes) throws IOException {
-            return file.map(bytes);
+        public MemorySegment map(long bytes, Arena arena) throws IOException {
+            return file.map(bytes, arena);
         }
 
         @Override

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.storage;
 
+
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -177,9 +178,9 @@ final class RealFileSystem implements FileSystem {
         }
 
         @Override
-        public MemorySegment map(long bytes) throws IOException {
+        public MemorySegment map(long bytes, Arena arena) throws IOException {
             try {
-                return channel.map(FileChannel.MapMode.READ_ONLY, 0, bytes, Arena.ofAuto());
+                return channel.map(FileChannel.MapMode.READ_ONLY, 0, bytes, arena);
             } catch (IOException e) {
                 throw named("map", e);
             }

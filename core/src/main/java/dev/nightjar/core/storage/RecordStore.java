@@ -18,7 +18,7 @@ public interface RecordStore extends AutoCloseable {
 
     // ---- any thread
 
-    /** The records that are readable now; they stay readable through the snapshot whatever happens to the store. */
+    /** The records that are readable now; they stay mapped until the caller closes the snapshot, or the store. */
     Snapshot snapshot();
 
     /** What the newest frame says. */
@@ -27,8 +27,10 @@ public interface RecordStore extends AutoCloseable {
     /** Bytes of all records and what surrounds them. */
     long sizeBytes();
 
-    /** Bytes of files that have been deleted, but whose room comes back only when nobody can read them any more. */
-    long removedBytes();
+/** Bytes of files that have been deleted, but whose room comes back only when nobody can read them any more. */
+long removedBytes();
+
+    
 
     /**
      * Makes durable what has been appended.
@@ -148,10 +150,14 @@ public interface RecordStore extends AutoCloseable {
 
     /**
      * Lets the next start find records that {@link #openLater} has opened, in place of these, whose files are removed.
-     * These can still be read, by whoever has them, but do nothing else. While no maintenance is under way.
+     * These can still be read until {@link #discard}, but do nothing else. While no maintenance is under way.
      */
     void replaceBy(RecordStore later);
 
+    /** Unmaps and closes the files without writing or deleting anything, regardless of open snapshots. */
+    void discard() throws IOException;
+
+    /** Makes all records durable and unmaps the files; snapshots that are still open fail from now on. */
     @Override
     void close() throws IOException;
 
@@ -183,8 +189,21 @@ public interface RecordStore extends AutoCloseable {
         }
     }
 
-    /** Records as they were at one moment. */
-    interface Snapshot extends Places {
+    /**
+     * Records as they were at one moment. Reference-counted: records and cursors taken from it are valid until the last
+     * reference is closed.
+     */
+    interface Snapshot extends Places, AutoCloseable {
+        /** Adds a reference; the caller must already hold one. */
+        void retain();
+
+        /** Whether the snapshot keeps the disk space of a merged segment in use. */
+        boolean holdsDeletedFiles();
+
+        /** Releases one reference. */
+        @Override
+        void close();
+
         /**
          * Shows the changes with {@code from <= revision <= to}, in order.
          *

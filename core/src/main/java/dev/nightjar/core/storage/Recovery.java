@@ -72,10 +72,9 @@ final class Recovery {
      */
     record Result(List<Segment> segments, FrameInfo last, int nextFileId) {
 
-        void closeFiles() throws IOException {
-            for (Segment segment : segments) {
-                segment.closeFile();
-            }
+        /** Unmaps and closes all segments. */
+        void close() throws IOException {
+            Segment.closeAll(segments);
         }
     }
 
@@ -92,11 +91,24 @@ final class Recovery {
         boolean marked = CorruptionMarker.exists(files, directory);
         Recovery recovery = new Recovery(files, directory, durable, true);
         Result result = recovery.run(image == null || marked ? null : image.head(), helpers);
-        requireTail(result);
-        if (marked) {
-            CorruptionMarker.remove(files, directory);
+        boolean complete = false;
+        try {
+            requireTail(result);
+            if (marked) {
+                CorruptionMarker.remove(files, directory);
+            }
+            recovery.deleteUnusedFiles();
+            complete = true;
+            return result;
+        } finally {
+            if (!complete) {
+                result.close();
+            }
         }
-        for (SegmentName name : recovery.replaced) {
+    }
+
+    private void deleteUnusedFiles() throws IOException {
+        for (SegmentName name : replaced) {
             files.delete(directory.resolve(name.toString()));
         }
         for (String name : files.list(directory)) {
@@ -104,13 +116,12 @@ final class Recovery {
                 files.delete(directory.resolve(name));
             }
         }
-        return result;
     }
 
     private static void requireTail(Result result) throws IOException {
         Segment tail = result.segments().getLast();
         if (tail.header().isPacked()) {
-            result.closeFiles();
+            result.close();
             throw new CorruptStoreException(tail.path(), tail.end(), "the segment behind this one is missing");
         }
     }
@@ -131,7 +142,8 @@ final class Recovery {
      */
     static Inspection inspect(FileSystem files, Path directory, long syncedPosition, boolean isCopy)
             throws IOException {
-        Recovery recovery = new Recovery(files, directory, syncedPosition, false);
+        List<String> names = files.list(directory);
+Recovery recovery = new Recovery(files, directory, syncedPosition, false);
         Result result = recovery.run(null, Runnable::run);
         if (!isCopy) {
             requireTail(result);
@@ -145,9 +157,9 @@ final class Recovery {
             findings.add(Finding.cutAtStart(
                     directory.resolve(name.toString()), 0, "a file that a packed one has taken the place of"));
         }
-        for (String name : files.list(directory)) {
-            if (name.endsWith(TEMPORARY)) {
-                findings.add(Finding.cutAtStart(directory.resolve(name), 0, "a file that was never completed"));
+        for (String name : names) {
+ if (name.endsWith(TEMPORARY)) {
+ findings.add(Finding.cutAtStart(directory.resolve(name), 0, "a file that was never completed"));
             }
         }
         return new Inspection(result, findings);
@@ -188,7 +200,7 @@ final class Recovery {
             return result;
         } finally {
             if (!complete) {
-                new Result(segments, last, 0).closeFiles();
+                Segment.closeAll(segments);
             }
         }
     }

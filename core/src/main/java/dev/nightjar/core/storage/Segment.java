@@ -4,6 +4,10 @@
  */
 package dev.nightjar.core.storage;
 
+import java.lang.foreign.Arena;
+import java.util.List;
+import java.util.Objects;
+
 import dev.nightjar.core.storage.FileSystem.StoreFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -18,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * One segment file and its read-only map. The apply thread appends to the newest; any thread reads below
  * {@link #end}; {@link SegmentLog} syncs and seals under its sync lock.
  *
- * <p>A map stays valid as long as something refers to it, so records that were handed out outlive their segment. Nobody
+ * <p>Records are valid only while their reader holds a {@link SegmentTable} that contains the segment. Nobody
  * touches mapped bytes at or beyond {@link #end}: the file may be cut there, or the disk have no room for them.
  */
 final class Segment {
@@ -47,7 +51,11 @@ final class Segment {
     private FrameTable table = new FrameTable();
     private final SegmentUsage usage = new SegmentUsage();
     private @Nullable StoreFile file;
-    private volatile MemorySegment memory;
+    private volatile MemorySegment memory = MemorySegment.NULL;
+
+    /** Owns {@link #memory} and the shorter mappings that it has replaced; null while nothing is mapped. */
+    private volatile @Nullable Arena mapping;
+
     private volatile long end = SegmentHeader.BYTES;
     private volatile long lastRevision;
     /** Size of the file up to which room is made ahead of the frames; written by the one that appends. */
@@ -59,21 +67,21 @@ final class Segment {
     private final BlockChecksums blocks = new BlockChecksums();
     private volatile Consumer<CorruptStoreException> corruptionListener = finding -> {};
 
-    Segment(SegmentHeader header, Path path, StoreFile file, MemorySegment memory) {
+    Segment(SegmentHeader header, Path path, StoreFile file) {
         this.header = header;
         this.path = path;
         this.file = file;
-        this.memory = memory;
+        
         this.lastRevision = header.before().revision();
     }
 
-    /** Creates a file with nothing but its header, not synced. */
+    /** Creates a file with nothing but its header, neither synced nor mapped. */
     static Segment create(FileSystem files, Path path, SegmentHeader header) throws IOException {
         StoreFile file = files.open(path, true);
         boolean created = false;
         try {
             writeFully(file, header.encode(), 0);
-            Segment segment = new Segment(header, path, file, file.map(SegmentHeader.BYTES));
+            Segment segment = new Segment(header, path, file);
             created = true;
             return segment;
         } finally {
@@ -136,7 +144,8 @@ final class Segment {
         long start = end;
         long newEnd = start + frame.remaining();
         writeFully(target, frame, start);
-        if (newEnd > memory.byteSize()) {
+        // A merged file is not read before it is finished.
+ if (!header.isPacked() && newEnd > memory.byteSize()) {
             makeRoom(target, newEnd);
         }
         usage.rowsAdded(frameRowBytes);
@@ -183,12 +192,41 @@ final class Segment {
                 throw e;
             }
         }
-        memory = target.map(written);
+        map(written);
     }
 
     /** Maps what is in the file up to {@link #end}. */
     void mapWritten() throws IOException {
-        memory = open().map(end);
+        map(end);
+    }
+
+    @SuppressWarnings("MustBeClosedChecker") // by close, or by the caller of remap
+    private void map(long bytes) throws IOException {
+        Arena arena = mapping;
+        if (arena == null) {
+            arena = Arena.ofShared();
+            mapping = arena;
+        }
+        memory = open().map(bytes, arena);
+    }
+
+    /**
+     * Replaces the mappings that have accumulated while the file grew by a single one.
+     *
+     * @return the previous mappings, which the caller closes when their readers are done
+     */
+    @SuppressWarnings("MustBeClosedChecker") // as in map
+    Arena remap() throws IOException {
+        Arena previous = mapping();
+        Arena next = Arena.ofShared();
+        memory = open().map(end, next);
+        mapping = next;
+        return previous;
+    }
+
+    /** The arena of a mapped segment. */
+    Arena mapping() {
+        return Objects.requireNonNull(mapping);
     }
 
     /** Cuts everything behind {@code offset} off, durably. Recovery only: nobody reads yet. */
@@ -211,7 +249,7 @@ final class Segment {
         writeFully(target, finalHeader.encode(), 0);
         target.setSize(end);
         target.sync();
-        memory = target.map(end);
+        map(end);
         file = null;
         target.close();
         files.rename(path, finalPath);
@@ -259,7 +297,35 @@ final class Segment {
         target.close();
     }
 
-    /** Closes the file as it is. */
+    /** Unmaps the file and closes it as it is, regardless of readers. */
+    void close() throws IOException {
+        Arena arena = mapping;
+        if (arena != null) {
+            Unmapper.unmap(arena);
+        }
+        closeFile();
+    }
+
+    /** Closes all segments, also if that fails for one. */
+    static void closeAll(List<Segment> segments) throws IOException {
+        IOException failure = null;
+        for (Segment segment : segments) {
+            try {
+                segment.close();
+            } catch (IOException e) {
+                if (failure == null) {
+                    failure = e;
+                } else {
+                    failure.addSuppressed(e);
+                }
+            }
+        }
+        if (failure != null) {
+            throw failure;
+        }
+    }
+
+    /** Closes the file as it is; the mapping stays. */
     void closeFile() throws IOException {
         StoreFile target = file;
         file = null;

@@ -4,6 +4,10 @@
  */
 package dev.nightjar.core.storage;
 
+import dev.nightjar.core.storage.RecordStore.PendingCheckpoint;
+import dev.nightjar.core.apply.Result;
+
+
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -80,7 +84,7 @@ public final class SegmentLog implements RecordStore {
         this.corruption = corruption;
         this.options = options;
         this.directory = directory;
-        this.segments = new SegmentSet(options.files, data, recovered, this::reportCorruption);
+        this.segments = new SegmentSet(options.files, data, recovered, options.background, this::reportCorruption);
         Segment active = recovered.segments().getLast();
         this.tail = Tail.of(active, recovered.last());
         this.syncs = new LogSync(segments, () -> tail, failure, options.background);
@@ -150,7 +154,7 @@ public final class SegmentLog implements RecordStore {
     private static void closeAll(@Nullable ImageReader image, Recovery.@Nullable Result recovered) throws IOException {
         try (image) {
             if (recovered != null) {
-                recovered.closeFiles();
+                recovered.close();
             }
         }
     }
@@ -169,7 +173,12 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public Snapshot snapshot() {
-        return table();
+        return acquire();
+    }
+
+    private SegmentTable acquire() {
+        failure.requireRunning();
+        return segments.acquire();
     }
 
     SegmentTable table() {
@@ -187,12 +196,14 @@ public final class SegmentLog implements RecordStore {
         return segments.sizeBytes();
     }
 
-    @Override
-    public long removedBytes() {
-        return segments.removedBytes();
-    }
+    
 
     @Override
+ public long removedBytes() {
+ return segments.removedBytes();
+}
+
+@Override
     public long sync() throws IOException {
         return syncs.sync();
     }
@@ -227,13 +238,15 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public long release(long place) {
-        Segment segment = table().find(Place.fileId(place));
+        try (SegmentTable table = acquire()) {
+Segment segment = table.find(Place.fileId(place));
         if (segment == null) {
             return 0;
         }
         StoredRecord record = segment.read(Place.offset(place));
         segment.usage().released(record);
         return record.totalBytes();
+}
     }
 
     @Override
@@ -286,8 +299,8 @@ public final class SegmentLog implements RecordStore {
     @Override
     public ImageWriter beginImage(long forgottenRevision) throws IOException {
         Tail now = tail;
-        SegmentTable table = table();
-        return images.begin(
+        try (SegmentTable table = acquire()) {
+return images.begin(
                 this,
                 new ImageHead(
                         now.segment().header().storeId(),
@@ -298,6 +311,7 @@ public final class SegmentLog implements RecordStore {
                         resetPlace.get(),
                         Images.accounts(table, now.position(), now.rowBytes()),
                         Images.sealed(table, now.position())));
+}
     }
 
     /** Makes durable what an image may refer to. */
@@ -426,7 +440,8 @@ public final class SegmentLog implements RecordStore {
         Tail full = tail;
         SegmentHeader header =
                 SegmentHeader.after(full.segment(), segments.takeFileId(), full.info(), syncs.position());
-        Segment next = segments.add(header, options.segmentBytes);
+        segments.remap(full.segment());
+Segment next = segments.add(header, options.segmentBytes);
         tail = Tail.of(next, full.info());
     }
 
@@ -468,7 +483,7 @@ public final class SegmentLog implements RecordStore {
             next.isBeside = false;
             syncs.end();
             segments.closeFiles();
-            next.segments.succeed(segments);
+            
         } catch (IOException e) {
             throw failure.failed("the change to a snapshot", e);
         } finally {
@@ -480,7 +495,7 @@ public final class SegmentLog implements RecordStore {
     @Override
     public void close() throws IOException {
         if (isBeside) {
-            segments.closeFiles();
+ discard();
             directory.removeLeftOver(segments.data());
             return;
         }
@@ -491,9 +506,19 @@ public final class SegmentLog implements RecordStore {
             }
         } finally {
             failure.stop(new IOException("the store is closed"));
-            packing.abandon();
-            segments.closeFiles();
             syncs.lock.unlock();
+            try {
+                packing.abandon();
+            } finally {
+                discard();
+            }
+        }
+    }
+
+    @Override
+    public void discard() throws IOException {
+        try (ImageReader _ = image) {
+            segments.close();
         }
     }
 

@@ -56,7 +56,7 @@ record SegmentScan(
             if (!SegmentName.of(header).equals(name)) {
                 return foreign(name, path, "the segment header belongs to " + SegmentName.of(header));
             }
-            Segment candidate = new Segment(header, path, file, MemorySegment.NULL);
+            Segment candidate = new Segment(header, path, file);
             SealedSegment known = image == null || image.storeId() != header.storeId()
                     ? null
                     : image.sealed().get(header.fileId());

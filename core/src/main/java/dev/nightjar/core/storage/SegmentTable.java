@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.storage;
 
+import java.util.Objects;
+
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -11,8 +13,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The segments of a log at one moment. Immutable; any thread. What is in it stays readable, also when the log has long
- * replaced the files.
+ * The segments of a log at one moment. The set is immutable; any thread. The table is reference-counted:
+ * its segments stay mapped while a reference is held, also after their files have been deleted.
  *
  * <p>While segments are being replaced by their packed form, {@code order} has the new file, and places in the old
  * files are still found.
@@ -24,7 +26,18 @@ final class SegmentTable implements RecordStore.Snapshot {
     /** Open-addressed by file id, at most half full. */
     private final @Nullable Segment[] byFile;
 
-    SegmentTable(List<Segment> order, List<Segment> retired) {
+    private final RefCount references = new RefCount();
+    private final Runnable onRelease;
+    private volatile boolean hasDeletedFiles;
+
+    /** A table whose segments are unmapped by their owner. */
+    SegmentTable(List<Segment> order) {
+        this(order, List.of(), () -> {});
+    }
+
+    /** @param onRelease runs when the last reference to this table, or to one derived from it, is released */
+    SegmentTable(List<Segment> order, List<Segment> retired, Runnable onRelease) {
+        this.onRelease = onRelease;
         this.order = order.toArray(Segment[]::new);
         this.byFile = new Segment[Integer.highestOneBit(4 * (order.size() + retired.size()))];
         order.forEach(this::enter);
@@ -42,7 +55,7 @@ final class SegmentTable implements RecordStore.Snapshot {
     SegmentTable with(Segment added) {
         List<Segment> more = new ArrayList<>(Arrays.asList(order));
         more.add(added);
-        return new SegmentTable(more, retired());
+        return new SegmentTable(more, retired(), onRelease);
     }
 
     /** Puts the packed form of adjacent segments in their place; they stay to be found by place. */
@@ -51,12 +64,55 @@ final class SegmentTable implements RecordStore.Snapshot {
         int at = changed.indexOf(run.getFirst());
         changed.subList(at, at + run.size()).clear();
         changed.add(at, packed);
-        return new SegmentTable(changed, run);
+        return new SegmentTable(changed, run, onRelease);
     }
 
     /** Forgets segments that have been replaced. */
     SegmentTable withoutRetired() {
-        return new SegmentTable(Arrays.asList(order), List.of());
+        return new SegmentTable(Arrays.asList(order), List.of(), onRelease);
+    }
+
+    /** The same segments with a reference count of their own. */
+    SegmentTable copy() {
+        return new SegmentTable(Arrays.asList(order), retired(), onRelease);
+    }
+
+    /** All segments in no particular order, including those that are being replaced. */
+    List<Segment> segments() {
+        return Arrays.stream(byFile).filter(Objects::nonNull).toList();
+    }
+
+    boolean contains(Segment segment) {
+        return find(segment.header().fileId()) != null;
+    }
+
+    boolean tryRetain() {
+        return references.tryRetain();
+    }
+
+    boolean isReleased() {
+        return references.isReleased();
+    }
+
+    void markFileDeleted() {
+        hasDeletedFiles = true;
+    }
+
+    @Override
+    public void retain() {
+        references.retain();
+    }
+
+    @Override
+    public boolean holdsDeletedFiles() {
+        return hasDeletedFiles;
+    }
+
+    @Override
+    public void close() {
+        if (references.release()) {
+            onRelease.run();
+        }
     }
 
     private List<Segment> retired() {

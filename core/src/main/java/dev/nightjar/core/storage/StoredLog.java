@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * <p>What a start would cut off is left out; nothing else is repaired, so a log that a start would refuse is refused
  * here too.
  */
-public final class StoredLog {
+public final class StoredLog implements AutoCloseable {
 
     private static final ImageHead.Account NOTHING_COUNTED = new ImageHead.Account(0, 0, 0);
 
@@ -29,7 +29,7 @@ public final class StoredLog {
     private StoredLog(FileSystem files, Path data, Recovery.Inspection inspection) {
         this.files = files;
         this.data = data;
-        this.table = new SegmentTable(inspection.result().segments(), List.of());
+        this.table = new SegmentTable(inspection.result().segments());
         this.last = inspection.result().last();
         this.findings = List.copyOf(inspection.findings());
     }
@@ -50,7 +50,9 @@ public final class StoredLog {
     /** As {@link #open}, of a directory of segments. */
     static StoredLog inData(FileSystem files, Path data) throws IOException {
         Recovery.Inspection inspection = Recovery.inspect(files, data, syncedPosition(files, data), false);
-        inspection.result().closeFiles();
+        for (Segment segment : inspection.result().segments()) {
+ segment.closeFile();
+ }
         return new StoredLog(files, data, inspection);
     }
 
@@ -144,5 +146,11 @@ public final class StoredLog {
             bytes += table.get(i).usage().changeBytesInUse();
         }
         return bytes;
+    }
+
+    /** Unmaps the segments. */
+    @Override
+    public void close() throws IOException {
+        Segment.closeAll(table.segments());
     }
 }

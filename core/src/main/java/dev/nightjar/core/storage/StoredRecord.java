@@ -11,7 +11,7 @@ import java.nio.ByteOrder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One record where it lies, nothing decoded. Immutable; any thread; valid as long as it is held.
+ * One record where it lies, nothing decoded. Immutable; any thread; valid while its snapshot is open.
  *
  * <pre>
  *   0  type (1)   1  checksum (3); in a row: zero (1), row type (2)      4  sub revision (4)
@@ -164,6 +164,13 @@ public final class StoredRecord {
     /** A copy of the key, or of the id of a row. */
     public byte[] key() {
         return copy(keyOffset(), keyLength());
+    }
+
+    /** A verified copy on the heap, which does not depend on a snapshot. */
+    public StoredRecord copyToHeap() {
+        byte[] copy = copy(offset, totalBytes());
+        verifyBody(0, bodyLength);
+        return new StoredRecord(MemorySegment.ofArray(copy), 0);
     }
 
     /** A copy of the body. */

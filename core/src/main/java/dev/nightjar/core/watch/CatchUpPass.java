@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.watch;
 
+import dev.nightjar.core.mvcc.RetainedChanges;
+
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.ChangeSource;
 import java.util.ArrayList;
@@ -20,7 +22,8 @@ abstract sealed class CatchUpPass permits HistoryScan, KeyLookup {
     private static final int CHANGES_AT_A_STRETCH = 16;
 
     private final List<Member> members = new ArrayList<>();
-    private final KeyHash keyHash;
+    private final RetainedChanges retained = new RetainedChanges();
+private final KeyHash keyHash;
     private final int changesLimit;
     private final long bytesLimit;
     private long previousFrom = Long.MAX_VALUE;
@@ -122,7 +125,7 @@ abstract sealed class CatchUpPass permits HistoryScan, KeyLookup {
             giveWay();
         }
         if (wanted) {
-            change.load();
+            retained.add(change);
             bytes += change.keyValueBytes();
             if (previousFrom != Long.MAX_VALUE) {
                 bytes += preparePrevious(change);
@@ -152,7 +155,12 @@ abstract sealed class CatchUpPass permits HistoryScan, KeyLookup {
         return Math.max(0, length);
     }
 
-    final int changes() {
+    /** Releases the files of the changes found, after they have been delivered. */
+ final void release() {
+ retained.close();
+}
+
+final int changes() {
         return changes;
     }
 

@@ -54,6 +54,16 @@ final class HistoryChunk {
             failure = e;
             partial = false;
         }
+        if (!partial) {
+            close();
+        }
+    }
+
+    /** Releases the files of a partial chunk that will not be read again; its changes stay readable. */
+    void close() {
+        if (inside != null) {
+            inside.close();
+        }
     }
 
     private void scan() {

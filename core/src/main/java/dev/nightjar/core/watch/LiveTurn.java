@@ -200,8 +200,11 @@ final class LiveTurn {
     private void abandon() {
         inside = false;
         changes = 0;
-        chunk = null;
-        found.clear();
+ if (chunk != null) {
+ chunk.close();
+ chunk = null;
+}
+ found.clear();
     }
 
     private boolean visit(Change change) {
@@ -316,16 +319,15 @@ final class LiveTurn {
     /** What was fetched is matched in the next steps. */
     private void arrived(HistoryChunk fetched) {
         fetching = false;
-        Throwable failure = fetched.failure();
+        chunk = fetched;
+Throwable failure = fetched.failure();
         if (fetched.from() != cursor + 1 || fetched.isGone()) {
             abandon();
         } else if (failure != null) {
             abandon();
             shard.states().failSynced(failure);
             leap(shard.source().publishedRevision());
-        } else {
-            chunk = fetched;
-        }
+}
     }
 
     private void match(HistoryChunk fetched) {

@@ -114,6 +114,13 @@ final class LongResponse {
         return taken;
     }
 
+    /** Releases the files; not while a history reader has the response. */
+    void close() {
+        if (changes != null) {
+            changes.close();
+        }
+    }
+
     /** Reads a bounded piece, which may bring a part; on a history reader. */
     void read() {
         try {

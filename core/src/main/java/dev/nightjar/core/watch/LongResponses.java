@@ -29,6 +29,7 @@ final class LongResponses {
     static final class OfStream {
         private final WatcherQueue waiting = new WatcherQueue();
         private @Nullable LongResponse current;
+ private @Nullable LongResponse beingRead;
         private boolean due;
 
         /** The stream has taken nothing since its response was found to wait. */
@@ -36,6 +37,14 @@ final class LongResponses {
 
         void clear() {
             waiting.clear();
+            endCurrent();
+        }
+
+        /** Drops the current response. If it is being read, it is closed when the history reader returns it. */
+        private void endCurrent() {
+            if (current != null && current != beingRead) {
+                current.close();
+            }
             current = null;
         }
 
@@ -72,7 +81,7 @@ final class LongResponses {
         if (response != null && response.hasBegun()) {
             stream.fail(new StalledClientException());
         } else if (response != null) {
-            stream.longResponses.current = null;
+            stream.longResponses.endCurrent();
             add(response.watcher()); // to be looked for again when there is room
             shard.schedule();
         }
@@ -107,7 +116,7 @@ final class LongResponses {
             return;
         }
         if (!isWanted(response)) {
-            stream.longResponses.current = null;
+            stream.longResponses.endCurrent();
             due(stream);
         } else if (!response.hasPart()) {
             if (!stream.writer().takes(response)) {
@@ -115,6 +124,7 @@ final class LongResponses {
                 return;
             }
             reading = true;
+ stream.longResponses.beingRead = response;
             shard.read(response::read, () -> arrived(stream, response));
         } else {
             write(stream, response);
@@ -153,18 +163,19 @@ final class LongResponses {
 
     private void arrived(WatchStream stream, LongResponse response) {
         reading = false;
-        if (stream.isClosed()) {
-            return;
-        }
-        if (stream.longResponses.current != response) {
-            due(stream); // given up meanwhile
+        stream.longResponses.beingRead = null;
+        if (stream.longResponses.current != response) { // given up meanwhile, or the stream is closed
+            response.close();
+            if (!stream.isClosed()) {
+                due(stream);
+            }
             return;
         }
         Throwable failure = response.failure();
         if (failure != null) {
             stream.fail(failure);
         } else if (response.isGone()) {
-            stream.longResponses.current = null;
+            stream.longResponses.endCurrent();
             if (response.watcher().state() == WatcherState.UNSYNCED) {
                 stream.cancelCompacted(response.watcher(), shard.source().compactedRevision());
             }
@@ -186,7 +197,7 @@ final class LongResponses {
 
     private void goOn(WatchStream stream, LongResponse response) {
         if (response.isDone() && !response.hasPart()) {
-            stream.longResponses.current = null;
+            stream.longResponses.endCurrent();
             Watcher watcher = response.watcher();
             if (watcher.state() == WatcherState.UNSYNCED) {
                 long next = response.lastRevision() + 1;

@@ -34,7 +34,10 @@ final class PassDelivery {
             }
             worked = shard.nanoTime() - begun;
         }
-        return worked;
+        if (isDone()) {
+ pass.release();
+}
+return worked;
     }
 
     boolean isDone() {

@@ -37,7 +37,7 @@ final class PastHistory {
     /** A timer has been set for the end of the first of them. */
     private boolean endAwaited;
 
-    private record Kept(ChangeHistory history, long untilNanos) {}
+    private record Kept(ChangeSource.Kept history, long untilNanos) {}
 
     PastHistory(WatchShard shard, ChangeSource source, WatchEnvironment.Timer timer) {
         this.shard = shard;
@@ -46,9 +46,9 @@ final class PastHistory {
     }
 
     /** Keeps the history as it is before a compaction; apply thread. */
-    void add(ChangeHistory history) {
+    void add() {
         if (histories.size() < MOST_KEPT) {
-            histories.add(new Kept(history, shard.nanoTime() + KEPT_NANOS));
+            histories.add(new Kept(source.kept(), shard.nanoTime() + KEPT_NANOS));
         }
     }
 
@@ -67,7 +67,7 @@ final class PastHistory {
                 awaitEnd(left);
                 return;
             }
-            histories.remove();
+            histories.remove().history.close();
             endAwaited = false;
             first = histories.peek();
         }
@@ -82,7 +82,9 @@ final class PastHistory {
     }
 
     void clear() {
-        histories.clear();
+        for (Kept kept = histories.poll(); kept != null; kept = histories.poll()) {
+ kept.history.close();
+}
     }
 
     /**

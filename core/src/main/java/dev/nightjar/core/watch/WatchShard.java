@@ -144,16 +144,12 @@ public final class WatchShard {
         }
     }
 
-    /**
-     * A compaction is about to take effect.
-     *
-     * @param history as it is before that
-     */
-    void compacting(long revision, ChangeHistory history) {
+    /** A compaction is about to take effect. */
+ void compacting(long revision) {
         compacting.accumulateAndGet(revision, Math::max);
         VarHandle.fullFence();
         if (active) {
-            past.add(history);
+            past.add();
             schedule();
         }
     }

@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Where the responses of one watch stream go. Called on the loop that owns the stream's shard, in the order in which
- * the client is to see them; the sink encodes at once and keeps no reference to its arguments. From within a call it
+ * the client is to see them; the sink encodes at once and keeps no reference to its arguments, except
+ * to changes that it has {@linkplain dev.nightjar.core.mvcc.Change#load loaded}. From within a call it
  * may call {@link WatchStream#close()} and {@link WatchStream#writable()} of its own stream, and nothing else of the
  * engine.
  */

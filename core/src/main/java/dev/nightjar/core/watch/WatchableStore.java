@@ -74,8 +74,8 @@ public final class WatchableStore {
         if (source.compactedRevision() >= revision) {
             throw new IllegalStateException("compaction " + revision + " has taken effect already");
         }
-        ChangeHistory history = source.kept();
-        shards.forEach(shard -> shard.compacting(revision, history));
+        
+        shards.forEach(shard -> shard.compacting(revision));
     }
 
     /**

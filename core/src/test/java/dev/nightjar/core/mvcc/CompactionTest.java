@@ -208,7 +208,7 @@ class CompactionTest {
         try (MvccStore store = MvccStore.open(records)) {
             int count = 2 * KeyScan.CHUNK_ENTRIES;
             putMany(store, count, "old");
-            RangeReader.Source disturbed = disturbedAfterFirstChunk(new PublishedSource(store.state(), records), () -> {
+            RangeReader.Source disturbed = disturbedAfterFirstChunk(new PublishedSource(store.openScope()), () -> {
                 putMany(store, count, "new");
                 store.compact(store.currentRevision());
                 commit(store);

@@ -151,7 +151,7 @@ class InstallBesideReadsTest {
 
     /** Both stores have the same history, but not the same files. */
     @Test
-    void a_change_from_before_finds_what_it_replaced_in_its_own_files() throws IOException {
+    void a_change_from_before_still_finds_what_it_replaced() throws IOException {
         follower.putRow(1, new byte[] {1}, new byte[77]);
         for (MvccStore store : List.of(follower, leader)) {
             put(store, "k", "1");
@@ -202,28 +202,17 @@ class InstallBesideReadsTest {
         install();
         putMany(leader, KEYS, "at last");
         install();
-        assertTimeoutPreemptively(Duration.ofSeconds(60), () -> collectUntil(1));
+        assertThat(follower.removedBytes()).isPositive();
+ 
         assertThat(view.range(all()).kvs()).hasSize(KEYS).allMatch(kv -> kv.modRevision() == 2);
-        view = follower.view(0);
-        assertTimeoutPreemptively(Duration.ofSeconds(60), () -> collectUntil(0));
-        assertThat(view.range(all()).kvs()).hasSize(KEYS);
-        assertTimeoutPreemptively(Duration.ofSeconds(60), this::collectFiles);
+        view.close();
+ assertThat(follower.removedBytes()).isZero();
+ 
+ assertThat(follower.range(all()).kvs()).hasSize(KEYS);
         try (var data = Files.list(directory.resolve("follower"))) {
             assertThat(data.filter(Files::isDirectory)).hasSize(1);
         }
     }
 
-    @SuppressWarnings("CallsToSystemGc") // what is under test follows the collector
-    private void collectUntil(int states) {
-        while (follower.pastStates() != states) {
-            System.gc();
-        }
-    }
-
-    @SuppressWarnings("CallsToSystemGc")
-    private void collectFiles() {
-        while (follower.removedBytes() != 0) {
-            System.gc();
-        }
-    }
+    
 }

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.storage;
 
+import java.lang.foreign.Arena;
+
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -351,13 +353,13 @@ public final class HostileFileSystem implements FileSystem {
         }
 
         @Override
-        public MemorySegment map(long bytes) throws IOException {
+        public MemorySegment map(long bytes, Arena arena) throws IOException {
             synchronized (HostileFileSystem.this) {
                 requireOpen();
                 if (bytes > inode.size()) {
                     throw new IOException("mapping beyond the end");
                 }
-                return inode.view(bytes);
+                return inode.view(bytes, arena);
             }
         }
 

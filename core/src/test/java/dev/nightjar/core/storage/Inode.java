@@ -62,11 +62,13 @@ final class Inode {
     }
 
     /** The beginning of the file as it is, and will be: what has never been written must not be looked at. */
-    MemorySegment view(long bytes) {
+    @SuppressWarnings("restricted") // ties the view to the arena, like a real mapping
+ MemorySegment view(long bytes, Arena arena) {
         if (written.nextClearBit(0) < bytes) {
             throw new AssertionError("a map of what has not been written");
         }
-        return content.asSlice(0, bytes).asReadOnly();
+        MemorySegment mapped = content;
+ return mapped.asSlice(0, bytes).asReadOnly().reinterpret(arena, _ -> java.lang.ref.Reference.reachabilityFence(mapped));
     }
 
     byte[] bytes() {

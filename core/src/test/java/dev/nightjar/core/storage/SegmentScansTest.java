@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.storage;
 
+import java.lang.foreign.Arena;
+
 import static dev.nightjar.core.storage.LogSteps.all;
 import static dev.nightjar.core.storage.LogSteps.append;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -191,8 +193,8 @@ class SegmentScansTest {
             }
 
             @Override
-            public java.lang.foreign.MemorySegment map(long bytes) throws IOException {
-                return file.map(bytes);
+            public java.lang.foreign.MemorySegment map(long bytes, Arena arena) throws IOException {
+                return file.map(bytes, arena);
             }
 
             @Override

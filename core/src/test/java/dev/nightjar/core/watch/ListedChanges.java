@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.watch;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.RevisionChanges;
 import java.util.List;
@@ -13,7 +15,9 @@ import org.jspecify.annotations.Nullable;
 final class ListedChanges implements RevisionChanges {
     private final List<Change> changes;
     private final Before before;
-    private int at;
+    private final Runnable onClose;
+private int at;
+ private boolean closed;
 
     /** What a change replaced. */
     @FunctionalInterface
@@ -21,13 +25,15 @@ final class ListedChanges implements RevisionChanges {
         byte @Nullable [] of(Change change);
     }
 
-    ListedChanges(List<Change> changes, Before before) {
+    ListedChanges(List<Change> changes, Before before, Runnable onClose) {
+ this.onClose = onClose;
         this.changes = changes;
         this.before = before;
     }
 
     @Override
     public @Nullable Change next() {
+ assertThat(closed).as("read after close").isFalse();
         return at == changes.size() ? null : changes.get(at++);
     }
 
@@ -46,4 +52,12 @@ final class ListedChanges implements RevisionChanges {
     public byte @Nullable [] previous(Change change) {
         return before.of(change);
     }
+
+    @Override
+    public void close() {
+ if (!closed) {
+ closed = true;
+ onClose.run();
+}
+}
 }

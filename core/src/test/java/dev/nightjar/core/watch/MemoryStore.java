@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.watch;
 
+import java.util.concurrent.atomic.AtomicInteger;
+
 import com.google.protobuf.ByteString;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.ChangeSource;
@@ -21,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * A store in memory with its whole history; any thread. Hostile on request: history that is compacted is really gone,
  * a scan may stop short, and reading may fail.
  */
-class MemoryStore implements ChangeSource {
+class MemoryStore implements ChangeSource, ChangeSource.Kept {
     /** One operation of a transaction; a null value deletes. */
     record Op(String key, @Nullable String value) {}
 
@@ -41,6 +43,9 @@ class MemoryStore implements ChangeSource {
     private int scannedChanges;
     private int keyScans;
     private int lookups;
+
+    /** Kept histories and readers of revisions that have not been closed; shared with the kept histories. */
+    private AtomicInteger openReaders = new AtomicInteger();
 
     @Override
     public long publishedRevision() {
@@ -254,7 +259,9 @@ class MemoryStore implements ChangeSource {
     public synchronized MemoryStore kept() {
         MemoryStore kept = new MemoryStore();
         kept.records.addAll(records);
-        kept.published = published;
+        kept.openReaders = openReaders;
+ openReaders.incrementAndGet();
+kept.published = published;
         kept.compacted = compacted;
         return kept;
     }
@@ -276,7 +283,19 @@ class MemoryStore implements ChangeSource {
                 before.put(change.previousPlace(), previous);
             }
         }
-        return new ListedChanges(changes, change -> before.get(change.previousPlace()));
+        openReaders.incrementAndGet();
+        return new ListedChanges(changes, change -> before.get(change.previousPlace()), openReaders::decrementAndGet);
+    }
+
+    /** Only called on a kept history. */
+    @Override
+    public void close() {
+        compacted = Long.MAX_VALUE;
+        openReaders.decrementAndGet();
+    }
+
+    int openReaders() {
+        return openReaders.get();
     }
 
     /** Bytes of a text in which {@code \xNN} stands for one byte. */

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * {@code k<r modulo KEYS>}, and every fifth revision also changes {@code five} many times. Values are revisions.
  * History that is compacted during a scan disappears under it. Any thread reads, one writes.
  */
-final class SequenceStore implements ChangeSource {
+final class SequenceStore implements ChangeSource, ChangeSource.Kept {
     static final int KEYS = 7;
     static final int FIVE = 5;
     static final int MANY = 10;
@@ -105,7 +105,7 @@ final class SequenceStore implements ChangeSource {
                 .mapToObj(SequenceStore::changes)
                 .flatMap(List::stream)
                 .toList();
-        return fromRevision < compacted ? null : new ListedChanges(changes, this::previous);
+        return fromRevision < compacted ? null : new ListedChanges(changes, this::previous, () -> {});
     }
 
     @Override
@@ -118,4 +118,7 @@ final class SequenceStore implements ChangeSource {
     public byte @Nullable [] previous(Change change) {
         return change.previousPlace() == 0 ? null : value(change.previousPlace());
     }
+
+    @Override
+    public void close() {}
 }

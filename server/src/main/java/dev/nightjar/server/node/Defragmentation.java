@@ -96,9 +96,7 @@ final class Defragmentation {
 
     private void pack(Consumer<@Nullable Exception> done) {
         maintenance.packAll(problem -> snapshot().whenComplete((index, failure) -> {
-            if (reserve.isTouched()) {
-                Collector.collect();
-            }
+            
             if (failure != null) {
                 LOG.atWarn()
                         .addKeyValue("error", failure.toString())

@@ -68,10 +68,7 @@ final class Housekeeping {
                 .start(parts.threads.maintenance());
         new SnapshotRenewal(parts.maintenance::isPacking, store::sizeBytes, snapshot::take)
                 .start(parts.threads.maintenance());
-        if (Collector.isConcurrent()) {
-            new RoomOfRemovedFiles(store::removedBytes, Collector::collect).start(parts.threads.maintenance());
-            new SpareHeap(SpareHeap.Heap.ofThisProcess(), Collector::collect).start(parts.threads.maintenance());
-        }
+        
         watchDisk();
         watchHeap();
         long timeoutNanos = parts.settings.requestTimeout().toNanos();

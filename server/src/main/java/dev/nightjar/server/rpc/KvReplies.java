@@ -148,7 +148,11 @@ final class KvReplies {
             ByteBuffer encoded = keysOnly ? kv.encodedWithoutValue() : kv.encoded();
             out.writeByte(TAG_RANGE_KV);
             Proto.writeVarint(out, encoded.remaining());
-            out.writeBytes(encoded);
+            // Not writeBytes: Netty copies by address, which crashes the JVM if the store is closed meanwhile.
+            int start = out.writerIndex();
+            int length = encoded.remaining();
+            out.nioBuffer(start, length).put(encoded);
+            out.writerIndex(start + length);
         }
     }
 

@@ -78,8 +78,11 @@ final class RangeCalls {
     }
 
     private @Nullable Runnable readOne(UnaryCall call, RangeQuery query) {
-        RangeResult result = node.store().range(query);
-        if (KvReplies.maxRangeBytes(result, query.keysOnly()) > LongReplies.WHOLE_BYTES) {
+        return node.store().range(query, result -> encodeOne(call, query, result));
+}
+
+ private @Nullable Runnable encodeOne(UnaryCall call, RangeQuery query, RangeResult result) {
+ if (KvReplies.maxRangeBytes(result, query.keysOnly()) > LongReplies.WHOLE_BYTES) {
             return null;
         }
         long revision = headerRevision(query, result.revision());

@@ -175,8 +175,13 @@ final class RangeStreamCall implements RawCall.Listener {
     }
 
     private Piece read(Progress current) {
+        try (RangeCursor read = node.store().piece(current.next(), pieceBytes, current.count() < 0)) {
+            return encode(current, read);
+        }
+    }
+
+    private Piece encode(Progress current, RangeCursor read) {
         RangeQuery query = current.query();
-        RangeCursor read = node.store().piece(current.next(), pieceBytes, current.count() < 0);
         long header = Math.max(current.headerRevision(), read.revision());
         long count = current.count() < 0 ? read.count() : current.count();
         boolean limitReached = query.limit() > 0 && read.keys() >= query.limit();

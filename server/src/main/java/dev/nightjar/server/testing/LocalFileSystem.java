@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server.testing;
 
+import java.lang.foreign.Arena;
+
 import dev.nightjar.core.storage.FileSystem;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -133,8 +135,8 @@ final class LocalFileSystem implements FileSystem {
         }
 
         @Override
-        public MemorySegment map(long bytes) throws IOException {
-            return file.map(bytes);
+        public MemorySegment map(long bytes, Arena arena) throws IOException {
+            return file.map(bytes, arena);
         }
 
         @Override

@@ -104,8 +104,7 @@ public final class NightjarProcess extends ServerUnderTest {
     @Override
     public void settleMemory() {
         Await.until("compilers at rest", Duration.ofMinutes(2), () -> compilersKib() < IDLE_COMPILERS_KIB);
-        // GC.run would work beside the program, and leave some of the garbage.
-        var _ = jcmd("GC.class_histogram");
+        var _ = jcmd("GC.run");
         var _ = jcmd("System.trim_native_heap");
     }
 

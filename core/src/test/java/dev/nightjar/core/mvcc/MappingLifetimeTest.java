@@ -1,0 +1,424 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.mvcc;
+
+import org.junit.jupiter.api.AfterEach;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.BeforeEach;
+import java.nio.ByteBuffer;
+import dev.nightjar.core.storage.Checkpoints;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.nio.file.Files;
+import java.util.concurrent.Future;
+import java.io.IOException;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import java.nio.file.NoSuchFileException;
+import java.util.Objects;
+import java.nio.file.Path;
+import java.util.Queue;
+import java.util.Random;
+import dev.nightjar.core.storage.SegmentLog;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import static dev.nightjar.core.mvcc.StoreSteps.NEVER;
+import static dev.nightjar.core.mvcc.StoreSteps.all;
+import static dev.nightjar.core.mvcc.StoreSteps.bytes;
+import static dev.nightjar.core.mvcc.StoreSteps.commit;
+import static dev.nightjar.core.mvcc.StoreSteps.compactAndPack;
+import static dev.nightjar.core.mvcc.StoreSteps.put;
+import static dev.nightjar.core.mvcc.StoreSteps.putMany;
+import static dev.nightjar.core.mvcc.StoreSteps.text;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import dev.nightjar.core.storage.FileSystem;
+import java.nio.file.DirectoryStream;
+
+/** Segments on real files are mapped exactly as long as the store or a reader needs them. */
+@Timeout(120)
+class MappingLifetimeTest {
+    private static final Logger LOG = LoggerFactory.getLogger(MappingLifetimeTest.class);
+    private static final int KEYS = 200;
+
+    @TempDir
+    Path directory;
+
+    @TempDir
+    Path elsewhere;
+
+    private MvccStore store;
+
+    @BeforeEach
+    void open() throws IOException {
+        store = open(directory, Runnable::run);
+    }
+
+    private static MvccStore open(Path root, Executor background) throws IOException {
+        var options = new SegmentLog.Options(FileSystem.real(), root, 1 << 15, 7, background);
+        return MvccStore.open(SegmentLog.open(options), background);
+    }
+
+    @AfterEach
+    void close() throws IOException {
+        store.close();
+        assertThat(filesInUse()).isEmpty();
+    }
+
+    /** Writes all keys in one revision, with values that name it. */
+    private static void write(MvccStore target) {
+        putMany(target, KEYS, value(target.currentRevision() + 1));
+    }
+
+    private static String value(long revision) {
+        return ("<" + revision + ">").repeat(20);
+    }
+
+    private void overwriteAndMerge() throws IOException {
+        write(store);
+        write(store);
+        store.cut();
+        compactAndPack(store);
+    }
+
+    private Path checkpointOf(MvccStore source) throws IOException {
+        Path checkpoint = Files.createTempDirectory(elsewhere, "checkpoint");
+        source.cut();
+        source.checkpoint(checkpoint);
+        return checkpoint;
+    }
+
+    @Test
+    void a_merge_unmaps_files_that_finished_reads_have_used() throws IOException {
+        write(store);
+        RangeResult copied = store.range(all());
+        assertThat(store.hash(0, NEVER).revision()).isEqualTo(2);
+        assertThat(store.shortCursor(all(), 1, MemoryBudget.UNLIMITED)).isNull();
+        assertThat(new ReadEstimate(store).heldBytes(all().withLimit(3))).isPositive();
+        assertThatThrownBy(() -> store.piece(all().withLimit(3).atRevision(9), 100, true))
+                .isInstanceOf(FutureRevisionException.class);
+        assertThatThrownBy(() -> store.cursor(all().atRevision(9), MemoryBudget.UNLIMITED))
+                .isInstanceOf(FutureRevisionException.class);
+        WriteTxn txn = store.begin();
+        assertThat(txn.get(bytes("000000"))).isNotNull();
+        txn.end();
+        long before = store.sizeBytes();
+
+        overwriteAndMerge();
+
+        assertThat(store.sizeBytes()).isLessThan(2 * before);
+        assertThat(deletedFilesInUse()).isEmpty();
+        assertThat(store.removedBytes()).isZero();
+        assertThat(copied.kvs()).allMatch(kv -> text(kv.value()).equals(value(2)));
+    }
+
+    @Test
+    void a_cursor_keeps_merged_files_until_it_is_closed_and_reports_it() throws IOException {
+        write(store);
+        write(store);
+        store.cut();
+        try (RangeCursor cursor = store.cursor(all(), MemoryBudget.UNLIMITED)) {
+            assertThat(cursor.holdsCompaction()).isFalse();
+            compactAndPack(store); // up to the cursor's revision, not past it
+
+            assertThat(cursor.holdsCompaction()).isTrue();
+            assertThat(deletedFilesInUse()).isNotEmpty();
+            assertThat(store.removedBytes()).isPositive();
+            assertCopies(cursor);
+        }
+        assertThat(deletedFilesInUse()).isEmpty();
+    }
+
+    @Test
+    void a_reader_does_not_keep_files_that_were_written_after_it_began() throws IOException {
+        write(store);
+        try (RangeCursor cursor = store.cursor(all(), MemoryBudget.UNLIMITED)) {
+            overwriteAndMerge();
+            long held = store.removedBytes();
+            for (int i = 0; i < 5; i++) {
+                overwriteAndMerge();
+            }
+            assertThat(store.removedBytes()).isPositive().isEqualTo(held);
+            assertCopies(cursor);
+        }
+    }
+
+    @Test
+    void changes_stay_readable_after_their_scan_if_they_are_retained_or_loaded() throws IOException {
+        write(store);
+        List<Change> changes = new ArrayList<>();
+        try (RetainedChanges retained = new RetainedChanges()) {
+            store.changes().scan(2, 2, change -> {
+                retained.add(change);
+                return changes.add(change);
+            });
+            overwriteAndMerge();
+            changes.forEach(MappingLifetimeTest::assertValue);
+            changes.getFirst().load();
+        }
+        assertThat(deletedFilesInUse()).isEmpty();
+        assertValue(changes.getFirst());
+        assertThatThrownBy(changes.getLast()::keyValue).isInstanceOf(IllegalStateException.class);
+    }
+
+    @Test
+    void kept_history_can_be_closed_under_its_readers() throws IOException {
+        write(store);
+        ChangeSource.Kept kept = store.changes().kept();
+        overwriteAndMerge();
+        try (RevisionChanges reader = Objects.requireNonNull(kept.revisions(2, 2))) {
+            long end = kept.scan(2, 2, change -> {
+                kept.close();
+                assertValue(change);
+                return true;
+            });
+            assertThat(end).isEqualTo(3);
+            assertValue(Objects.requireNonNull(reader.next()));
+        }
+        assertThat(deletedFilesInUse()).isEmpty();
+        assertThat(kept.scan(2, 2, _ -> true)).isEqualTo(-1);
+        assertThat(kept.revisions(2, 2)).isNull();
+        assertThat(kept.compactedRevision()).isGreaterThan(2);
+    }
+
+    @Test
+    void the_last_reader_leaves_the_unmapping_to_the_background() throws IOException {
+        Queue<Runnable> background = new ArrayDeque<>();
+        store.close();
+        store = open(directory, background::add);
+        write(store);
+        try (RangeCursor _ = store.cursor(all(), MemoryBudget.UNLIMITED)) {
+            overwriteAndMerge();
+            background.clear();
+        }
+        assertThat(deletedFilesInUse()).isNotEmpty();
+        background.forEach(Runnable::run);
+        assertThat(deletedFilesInUse()).isEmpty();
+    }
+
+    @Test
+    void a_sealed_segment_is_mapped_once() throws IOException {
+        for (int i = 0; i < 5; i++) {
+            write(store);
+        }
+        store.cut();
+        List<String> mapped = filesInUse().stream()
+                .filter(line -> !line.startsWith("/"))
+                .map(line -> line.substring(line.indexOf('/')))
+                .toList();
+        assertThat(mapped).hasSizeGreaterThan(2).doesNotHaveDuplicates();
+    }
+
+    @Test
+    void an_installed_snapshot_frees_the_old_files_after_their_last_reader() throws IOException {
+        write(store);
+        try (MvccStore leader = open(elsewhere.resolve("leader"), Runnable::run)) {
+            write(leader);
+            write(leader);
+            try (RangeCursor cursor = store.cursor(all(), MemoryBudget.UNLIMITED)) {
+                store.install(checkpointOf(leader));
+                store.publish();
+                assertThat(deletedFilesInUse()).isNotEmpty();
+                assertCopies(cursor);
+            }
+            assertThat(deletedFilesInUse()).isEmpty();
+
+            Path stale = checkpointOf(leader);
+            assertThatThrownBy(() -> store.install(stale)).isInstanceOf(IOException.class);
+            assertThat(deletedFilesInUse()).isEmpty();
+        }
+    }
+
+    @Test
+    void close_unmaps_everything_although_readers_are_open() throws IOException {
+        write(store);
+        RangeCursor ofMergedFiles = store.cursor(all(), MemoryBudget.UNLIMITED);
+        overwriteAndMerge();
+        RangeCursor ofReplacedState = store.cursor(all(), MemoryBudget.UNLIMITED);
+        try (MvccStore leader = open(elsewhere.resolve("leader"), Runnable::run)) {
+            for (int i = 0; i < 6; i++) {
+                write(leader);
+            }
+            compactAndPack(leader);
+            store.install(checkpointOf(leader));
+            store.publish();
+        }
+        RangeCursor current = store.cursor(all(), MemoryBudget.UNLIMITED);
+
+        store.close();
+
+        assertThat(filesInUse()).isEmpty();
+        for (RangeCursor cursor : List.of(ofMergedFiles, ofReplacedState, current)) {
+            assertThatThrownBy(() -> assertCopies(cursor)).isInstanceOf(IllegalStateException.class);
+            cursor.close();
+        }
+        open();
+    }
+
+    @Test
+    void offline_checks_leave_nothing_mapped() throws IOException {
+        overwriteAndMerge();
+        Path checkpoint = Files.createDirectory(directory.resolve("checkpoint"));
+        store.checkpoint(checkpoint);
+        store.close();
+
+        assertThat(StoreFigures.read(FileSystem.real(), directory).keys()).isEqualTo(KEYS);
+        assertThat(StoreCheck.check(FileSystem.real(), directory, _ -> {})).isPositive();
+        assertThat(StoreCheck.checkCheckpoint(FileSystem.real(), checkpoint, _ -> {})).isPositive();
+        Checkpoints.check(FileSystem.real(), checkpoint);
+
+        assertThat(filesInUse()).isEmpty();
+        open();
+    }
+
+    @Test
+    void readers_never_fail_while_segments_are_merged_and_replaced() throws Exception {
+        long seed = Long.getLong("nightjar.seed", System.nanoTime());
+        LOG.info("seed {}", seed);
+        Random random = new Random(seed);
+        AtomicBoolean stop = new AtomicBoolean();
+        store.close();
+        try (ExecutorService background = Executors.newSingleThreadExecutor();
+                ExecutorService threads = Executors.newCachedThreadPool();
+                MvccStore leader = open(elsewhere.resolve("leader"), Runnable::run)) {
+            store = open(directory, background);
+            write(store);
+            write(leader);
+            List<Future<?>> readers = new ArrayList<>();
+            for (int i = 0; i < 3; i++) {
+                Random own = new Random(random.nextLong());
+                readers.add(threads.submit(() -> {
+                    while (!stop.get()) {
+                        read(own);
+                    }
+                }));
+            }
+            try {
+                for (int i = Integer.getInteger("nightjar.rounds", 40); i > 0; i--) {
+                    change(random, leader);
+                }
+            } finally {
+                stop.set(true);
+            }
+            for (Future<?> reader : readers) {
+                reader.get();
+            }
+        }
+        assertThat(deletedFilesInUse()).isEmpty();
+        assertThat(store.removedBytes()).isZero();
+    }
+
+    private void change(Random random, MvccStore leader) throws IOException {
+        write(leader);
+        if (random.nextInt(6) == 0) {
+            store.install(checkpointOf(leader));
+            store.publish();
+            return;
+        }
+        write(store);
+        if (random.nextBoolean()) {
+            for (MvccStore each : List.of(leader, store)) {
+                each.cut();
+                compactAndPack(each);
+            }
+        }
+    }
+
+    private void read(Random random) {
+        switch (random.nextInt(6)) {
+            case 0 -> {
+                KvView kv = StoreSteps.get(store, "%06d".formatted(random.nextInt(KEYS)));
+                assertThat(text(kv.value())).isEqualTo(value(kv.modRevision()));
+            }
+            case 1 -> {
+                try (RangeCursor cursor = store.cursor(all(), MemoryBudget.UNLIMITED)) {
+                    assertCopies(cursor);
+                }
+            }
+            case 2 -> catchUp();
+            case 3 -> {
+                try (PinnedHistory history = PinnedHistory.of(store)) {
+                    PinnedHistory.Walk walk = history.walk();
+                    for (List<EtcdRecord> some = walk.next(); some != null; some = walk.next()) {
+                        some.forEach(change -> change.writeValue(new byte[change.valueLength()], 0));
+                    }
+                }
+            }
+            case 4 -> {
+                try (ReadView view = store.view(0)) {
+                    assertThat(view.range(all().atRevision(view.revision())).kvs())
+                            .hasSize(KEYS)
+                            .allMatch(kv -> text(kv.value()).equals(value(view.revision())));
+                }
+            }
+            default -> assertThat(store.hash(0, NEVER).revision()).isGreaterThan(1);
+        }
+    }
+
+    /** Like a catch-up pass: scans first, and reads values and previous values later. */
+    private void catchUp() {
+        ChangeSource source = store.changes();
+        List<Change> changes = new ArrayList<>();
+        try (RetainedChanges retained = new RetainedChanges()) {
+            source.scan(source.compactedRevision(), source.publishedRevision(), change -> {
+                retained.add(change);
+                return changes.add(change);
+            });
+            changes.forEach(MappingLifetimeTest::assertValue);
+        }
+        for (Change change : changes) {
+            byte[] previous = source.previous(change);
+            if (previous != null) {
+                assertThat(new String(previous, ISO_8859_1)).endsWith(value(change.revision() - 1));
+            } else if (change.revision() > 2) {
+                assertThat(change.revision()).isLessThanOrEqualTo(source.compactedRevision());
+            }
+        }
+    }
+
+    private static void assertValue(Change change) {
+        assertThat(new String(change.keyValue(), ISO_8859_1)).endsWith(value(change.revision()));
+    }
+
+    private static void assertCopies(RangeCursor cursor) {
+        StringBuilder copied = new StringBuilder();
+        ByteBuffer chunk = ByteBuffer.allocate(1000);
+        while (!cursor.isDone()) {
+            cursor.copy(chunk.clear());
+            copied.append(ISO_8859_1.decode(chunk.flip()));
+        }
+        assertThat(copied.toString().split(value(cursor.revision()), -1)).hasSize(KEYS + 1);
+    }
+
+    /** The files below the directory that this process has mapped or open, as Linux names them. */
+    private List<String> filesInUse() throws IOException {
+        assumeTrue(Files.exists(Path.of("/proc/self/maps")), "needs Linux");
+        List<String> all = new ArrayList<>(Files.readAllLines(Path.of("/proc/self/maps")));
+        try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(Path.of("/proc/self/fd"))) {
+            for (Path descriptor : descriptors) {
+                try {
+                    all.add(Files.readSymbolicLink(descriptor).toString());
+                } catch (NoSuchFileException e) {
+                    LOG.debug("{} was closed meanwhile", descriptor);
+                }
+            }
+        }
+        String prefix = directory.toRealPath() + "/";
+        return all.stream().filter(line -> line.contains(prefix)).toList();
+    }
+
+    private List<String> deletedFilesInUse() throws IOException {
+        return filesInUse().stream().filter(line -> line.endsWith("(deleted)")).toList();
+    }
+}

@@ -1,0 +1,364 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server;
+
+import org.junit.jupiter.api.AfterEach;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.BeforeEach;
+import com.google.protobuf.ByteString;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import java.util.concurrent.CountDownLatch;
+import dev.nightjar.api.etcdserverpb.DefragmentRequest;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.nio.file.Files;
+import java.util.concurrent.Future;
+import dev.nightjar.api.etcdserverpb.HashKVRequest;
+import java.io.IOException;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
+import dev.nightjar.api.mvccpb.KeyValue;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
+import io.grpc.ManagedChannel;
+import java.util.Map;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.netty.NettyChannelBuilder;
+import java.nio.file.NoSuchFileException;
+import org.junit.jupiter.params.ParameterizedTest;
+import java.nio.file.Path;
+import java.util.Random;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.RangeResponse;
+import dev.nightjar.api.etcdserverpb.SnapshotRequest;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.Test;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Timeout;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.etcdserverpb.TxnResponse;
+import org.junit.jupiter.params.provider.ValueSource;
+import dev.nightjar.api.etcdserverpb.WatchGrpc;
+import dev.nightjar.api.etcdserverpb.WatchRequest;
+import dev.nightjar.api.etcdserverpb.WatchResponse;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.server.config.ServerConfig;
+import io.grpc.Status;
+import io.grpc.Context;
+import java.nio.file.DirectoryStream;
+import org.junit.jupiter.api.Tag;
+
+/** A server releases deleted files while it runs, and all files when it stops. */
+@Timeout(180)
+final class DataFileLifetimeTest {
+    private static final Logger LOG = LoggerFactory.getLogger(DataFileLifetimeTest.class);
+    private static final ByteString ALL = ByteString.copyFrom(new byte[] {0});
+    private static final RangeRequest EVERYTHING = RangeRequest.newBuilder().setKey(ALL).setRangeEnd(ALL).build();
+
+    /** Together more than a response that is sent in one buffer. */
+    private static final int KEYS = 100;
+
+    @TempDir
+    Path directory;
+
+    private Nightjar server;
+    private ManagedChannel channel;
+
+    @BeforeEach
+    void start() throws Exception {
+        server = Nightjar.start(ServerConfig.of(Map.of(
+                "data-dir", directory.resolve("data").toString(),
+                "listen-peer-urls", "http://127.0.0.1:0",
+                "listen-client-urls", "http://127.0.0.1:0",
+                "advertise-client-urls", "http://127.0.0.1:0")));
+        channel = NettyChannelBuilder.forAddress(server.clientAddresses().getFirst())
+                .usePlaintext()
+                .flowControlWindow(64 << 10)
+                .maxInboundMessageSize(Integer.MAX_VALUE)
+                .build();
+    }
+
+    @AfterEach
+    void stop() {
+        channel.shutdownNow();
+        server.close();
+    }
+
+    private KVGrpc.KVBlockingStub kv() {
+        return KVGrpc.newBlockingStub(channel);
+    }
+
+    private static ByteString key(int number) {
+        return ByteString.copyFromUtf8("key" + number);
+    }
+
+    /** Values below and above a page, which take different paths; each names its revision. */
+    private static ByteString value(ByteString key, long revision) {
+        byte[] value = new byte[key.byteAt(key.size() - 1) % 2 == 0 ? 100 : 25_000];
+        Arrays.fill(value, (byte) revision);
+        return ByteString.copyFrom(value);
+    }
+
+    private long write() {
+        long revision = revision() + 1;
+        TxnRequest.Builder txn = TxnRequest.newBuilder();
+        for (int i = 0; i < KEYS; i++) {
+            txn.addSuccessBuilder().getRequestPutBuilder().setKey(key(i)).setValue(value(key(i), revision));
+        }
+        return kv().txn(txn.build()).getHeader().getRevision();
+    }
+
+    private long revision() {
+        return kv().range(EVERYTHING.toBuilder().setCountOnly(true).build()).getHeader().getRevision();
+    }
+
+    private void compactAndDefragment(long revision) {
+        var _ = kv().compact(CompactionRequest.newBuilder().setRevision(revision).setPhysical(true).build());
+        var _ = MaintenanceGrpc.newBlockingStub(channel).defragment(DefragmentRequest.getDefaultInstance());
+    }
+
+    @Test
+    void defragment_frees_the_disk_space_before_it_responds() throws IOException {
+        write();
+        Random random = new Random(1);
+        for (int kind = 0; kind < 6; kind++) {
+            read(kind, random);
+        }
+        List<String> before = filesInUse().stream().filter(line -> line.endsWith(".seg")).toList();
+
+        compactAndDefragment(write());
+
+        assertThat(before).isNotEmpty();
+        assertThat(filesInUse()).doesNotContainAnyElementsOf(before);
+        assertThat(deletedFilesInUse()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void a_stopped_server_has_no_file_mapped_or_open(boolean abort) throws IOException, InterruptedException {
+        write();
+        stallClients();
+        compactAndDefragment(write());
+        assertThat(deletedFilesInUse()).isNotEmpty();
+
+        if (abort) {
+            server.abort();
+        } else {
+            channel.shutdownNow();
+            server.close();
+        }
+
+        assertThat(filesInUse()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"wal", "store"})
+    void a_failed_start_leaves_no_file_mapped_or_open(String damaged) throws IOException {
+        write();
+        compactAndDefragment(write());
+        stop();
+        try (Stream<Path> files = Files.walk(directory.resolve("data").resolve(damaged))) {
+            // Without its last segment the store fails only after it has mapped the others.
+            for (Path file : files.filter(Files::isRegularFile).toList()) {
+                if (damaged.equals("wal") || file.toString().endsWith(".seg")) {
+                    Files.delete(file);
+                }
+            }
+        }
+
+        assertThatThrownBy(this::start).isInstanceOf(StartFailure.class);
+
+        assertThat(filesInUse()).isEmpty();
+    }
+
+    @Test
+    @Tag("full")
+    void stalled_clients_keep_deleted_files_only_until_their_timeouts() throws IOException, InterruptedException {
+        write();
+        long revision = write();
+        stallClients();
+
+        compactAndDefragment(revision);
+
+        assertThat(deletedFilesInUse()).isNotEmpty();
+        awaitNoDeletedFiles();
+    }
+
+    /** Starts a long range, a snapshot download and a watch from the beginning, and reads none of them. */
+    private void stallClients() throws InterruptedException {
+        CountDownLatch begun = new CountDownLatch(3);
+        stall(KVGrpc.getRangeMethod(), EVERYTHING, begun);
+        stall(MaintenanceGrpc.getSnapshotMethod(), SnapshotRequest.getDefaultInstance(), begun);
+        stall(WatchGrpc.getWatchMethod(), watchFrom(2, false), begun);
+        begun.await();
+    }
+
+    private <Q, R> void stall(MethodDescriptor<Q, R> method, Q request, CountDownLatch begun) {
+        ClientCall<Q, R> call = channel.newCall(method, CallOptions.DEFAULT);
+        call.start(
+                new ClientCall.Listener<>() {
+                    @Override
+                    public void onHeaders(Metadata headers) {
+                        begun.countDown();
+                    }
+                },
+                new Metadata());
+        call.sendMessage(request);
+        if (method.getType().clientSendsOneMessage()) {
+            call.halfClose();
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void clients_see_no_error_and_lose_no_event_while_files_are_unmapped() throws Exception {
+        long seed = Long.getLong("nightjar.seed", System.nanoTime());
+        LOG.info("seed {}", seed);
+        Random random = new Random(seed);
+        write();
+        AtomicBoolean stop = new AtomicBoolean();
+        try (ExecutorService threads = Executors.newCachedThreadPool()) {
+            List<Future<?>> readers = new ArrayList<>();
+            for (int i = 0; i < 3; i++) {
+                Random own = new Random(random.nextLong());
+                readers.add(threads.submit(() -> {
+                    while (!stop.get()) {
+                        read(own.nextInt(9), own);
+                    }
+                }));
+            }
+            try {
+                for (int i = Integer.getInteger("nightjar.rounds", 8); i > 0; i--) {
+                    write();
+                    write();
+                    long revision = write() - random.nextInt(3);
+                    if (i % 2 == 0) {
+                        compactAndDefragment(revision);
+                    }
+                }
+            } finally {
+                stop.set(true);
+            }
+            for (Future<?> reader : readers) {
+                reader.get();
+            }
+        }
+        compactAndDefragment(write());
+        awaitNoDeletedFiles();
+    }
+
+    private void read(int kind, Random random) {
+        switch (kind) {
+            case 0 -> assertValues(kv().range(RangeRequest.newBuilder().setKey(key(random.nextInt(KEYS))).build()), 1);
+            case 1 -> assertValues(kv().range(EVERYTHING), KEYS);
+            case 2 -> {
+                TxnRequest.Builder txn = TxnRequest.newBuilder();
+                txn.addSuccessBuilder().getRequestRangeBuilder().setKey(key(random.nextInt(KEYS)));
+                txn.addSuccessBuilder().setRequestRange(EVERYTHING);
+                TxnResponse response = kv().txn(txn.build());
+                assertValues(response.getResponses(0).getResponseRange(), 1);
+                assertValues(response.getResponses(1).getResponseRange(), KEYS);
+            }
+            case 3 -> {
+                RangeRequest oneChunk = EVERYTHING.toBuilder().setLimit(3).build();
+                kv().rangeStream(oneChunk).forEachRemaining(chunk -> assertValues(chunk.getRangeResponse(), 3));
+            }
+            case 4 -> {
+                var maintenance = MaintenanceGrpc.newBlockingStub(channel);
+                maintenance.snapshot(SnapshotRequest.getDefaultInstance()).forEachRemaining(_ -> {});
+                var _ = maintenance.hashKV(HashKVRequest.getDefaultInstance());
+            }
+            case 5 -> abandonRange();
+            default -> catchUp(random);
+        }
+    }
+
+    private void abandonRange() {
+        var _ = KVGrpc.newFutureStub(channel).range(EVERYTHING).cancel(true);
+    }
+
+    private static void assertValues(RangeResponse response, int count) {
+        assertThat(response.getKvsList()).hasSize(count).allMatch(DataFileLifetimeTest::isIntact);
+    }
+
+    private static boolean isIntact(KeyValue kv) {
+        return kv.getValue().equals(value(kv.getKey(), kv.getModRevision()));
+    }
+
+    private static WatchRequest watchFrom(long revision, boolean fragment) {
+        WatchRequest.Builder request = WatchRequest.newBuilder();
+        request.getCreateRequestBuilder()
+                .setKey(ALL)
+                .setRangeEnd(ALL)
+                .setStartRevision(revision)
+                .setFragment(fragment);
+        return request.build();
+    }
+
+    /** Gets every event up to the current revision, or a prefix of them and a cancel for compaction. */
+    private void catchUp(Random random) {
+        long last = revision();
+        long first = Math.max(2, last - random.nextInt(4));
+        var call = WatchGrpc.newBlockingV2Stub(channel).watch();
+        try {
+            call.write(watchFrom(first, random.nextBoolean()));
+            for (long events = 0; events < (last - first + 1) * KEYS; ) {
+                WatchResponse response = call.read();
+                if (response.getCanceled()) {
+                    assertThat(response.getCompactRevision()).isGreaterThan(first + events / KEYS);
+                    return;
+                }
+                for (var event : response.getEventsList()) {
+                    assertThat(event.getKv().getModRevision()).isEqualTo(first + events++ / KEYS);
+                    assertThat(isIntact(event.getKv())).isTrue();
+                }
+            }
+        } catch (InterruptedException | io.grpc.StatusException e) {
+            throw new AssertionError(e);
+        } finally {
+            call.cancel("done", null);
+        }
+    }
+
+    private void awaitNoDeletedFiles() throws IOException {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
+        while (!deletedFilesInUse().isEmpty() && System.nanoTime() - deadline < 0) {
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(50));
+        }
+        assertThat(deletedFilesInUse()).isEmpty();
+    }
+
+    /** The files below the directory that this process has mapped or open, as Linux names them. */
+    private List<String> filesInUse() throws IOException {
+        assumeTrue(Files.exists(Path.of("/proc/self/maps")), "needs Linux");
+        List<String> all = new ArrayList<>(Files.readAllLines(Path.of("/proc/self/maps")));
+        try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(Path.of("/proc/self/fd"))) {
+            for (Path descriptor : descriptors) {
+                try {
+                    all.add(Files.readSymbolicLink(descriptor).toString());
+                } catch (NoSuchFileException e) {
+                    LOG.debug("{} was closed meanwhile", descriptor);
+                }
+            }
+        }
+        String prefix = directory.toRealPath() + "/";
+        return all.stream().filter(line -> line.contains(prefix)).toList();
+    }
+
+    private List<String> deletedFilesInUse() throws IOException {
+        return filesInUse().stream().filter(line -> line.endsWith("(deleted)")).toList();
+    }
+}
