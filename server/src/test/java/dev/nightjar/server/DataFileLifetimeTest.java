@@ -126,8 +126,16 @@ final class DataFileLifetimeTest {
     }
 
     private void compactAndDefragment(long revision) {
+ compact(revision);
+ defragment();
+}
+
+ private void compact(long revision) {
         var _ = kv().compact(CompactionRequest.newBuilder().setRevision(revision).setPhysical(true).build());
-        var _ = MaintenanceGrpc.newBlockingStub(channel).defragment(DefragmentRequest.getDefaultInstance());
+        }
+
+ private void defragment() {
+var _ = MaintenanceGrpc.newBlockingStub(channel).defragment(DefragmentRequest.getDefaultInstance());
     }
 
     @Test
@@ -149,10 +157,7 @@ final class DataFileLifetimeTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void a_stopped_server_has_no_file_mapped_or_open(boolean abort) throws IOException, InterruptedException {
-        write();
-        stallClients();
-        compactAndDefragment(write());
-        assertThat(deletedFilesInUse()).isNotEmpty();
+        defragmentUnderStalledClients();
 
         if (abort) {
             server.abort();
@@ -187,23 +192,22 @@ final class DataFileLifetimeTest {
     @Test
     @Tag("full")
     void stalled_clients_keep_deleted_files_only_until_their_timeouts() throws IOException, InterruptedException {
-        write();
-        long revision = write();
-        stallClients();
-
-        compactAndDefragment(revision);
-
-        assertThat(deletedFilesInUse()).isNotEmpty();
+        defragmentUnderStalledClients();
         awaitNoDeletedFiles();
     }
 
-    /** Starts a long range, a snapshot download and a watch from the beginning, and reads none of them. */
-    private void stallClients() throws InterruptedException {
+    /** A long range, a snapshot download and a watch begin after the compaction, and nobody reads them. */
+    private void defragmentUnderStalledClients() throws IOException, InterruptedException {
+        write();
+        long revision = write();
+        compact(revision);
         CountDownLatch begun = new CountDownLatch(3);
         stall(KVGrpc.getRangeMethod(), EVERYTHING, begun);
         stall(MaintenanceGrpc.getSnapshotMethod(), SnapshotRequest.getDefaultInstance(), begun);
-        stall(WatchGrpc.getWatchMethod(), watchFrom(2, false), begun);
+        stall(WatchGrpc.getWatchMethod(), watchFrom(revision, false), begun);
         begun.await();
+ defragment();
+ assertThat(deletedFilesInUse()).isNotEmpty();
     }
 
     private <Q, R> void stall(MethodDescriptor<Q, R> method, Q request, CountDownLatch begun) {

@@ -307,15 +307,17 @@ class CorruptionTest {
             try (MvccStore store = open(files)) {
                 put(store, "a", "x".repeat(length));
                 put(store, "b", "x".repeat(length) + "canary");
-                KvView view = StoreSteps.get(store, "b");
-                Change change = StoreSteps.scan(store, 3).getFirst();
-                try (RangeCursor cursor = store.cursor(all(), MemoryBudget.UNLIMITED)) {
+                try (ReadView read = store.view(0);
+                        RevisionChanges changes = Objects.requireNonNull(store.changes().revisions(3, 3));
+                        RangeCursor cursor = store.cursor(all(), MemoryBudget.UNLIMITED)) {
+                    KvView view = read.range(all()).kvs().getLast();
+                    Change change = Objects.requireNonNull(changes.next());
                     cursor.copy(ByteBuffer.allocate(50));
                     flip(files, "canary");
                     assertThatThrownBy(() -> copyRest(cursor)).hasCauseInstanceOf(CorruptStoreException.class);
+                    assertThatThrownBy(view::encoded).hasCauseInstanceOf(CorruptStoreException.class);
+                    assertThatThrownBy(change::keyValue).hasCauseInstanceOf(CorruptStoreException.class);
                 }
-                assertThatThrownBy(view::encoded).hasCauseInstanceOf(CorruptStoreException.class);
-                assertThatThrownBy(change::keyValue).hasCauseInstanceOf(CorruptStoreException.class);
             }
         }
     }

@@ -126,9 +126,9 @@ class SegmentLogTest {
             Path sealed = DATA.resolve(files.list(DATA).getFirst());
             long syncs = files.syncs();
             assertThat(files.content(sealed).length).isGreaterThanOrEqualTo(2048);
-            background.remove().run();
-            assertThat(files.syncs()).isGreaterThan(syncs);
-            assertThat(all(log)).hasSize(revision - 2);
+            background.forEach(Runnable::run);
+ assertThat(files.syncs()).isGreaterThan(syncs);
+ assertThat(all(log)).hasSize(revision - 2);
         }
     }
 
@@ -278,7 +278,7 @@ class SegmentLogTest {
             append(log, revision++, "key", "value");
         }
         files.failSyncs(1);
-        background.remove().run();
+ background.forEach(Runnable::run);
         assertStopped(log);
         log.close();
     }
@@ -314,13 +314,13 @@ class SegmentLogTest {
     }
 
     @Test
-    void recordsStayReadableAfterTheLogIsClosed() throws IOException {
+    void closeUnmapsRecordsThatAreStillHeld() throws IOException {
         SegmentLog log = open();
         append(log, 2, "a", "1");
         List<StoredRecord> kept = new ArrayList<>();
         log.snapshot().scan(2, 2, kept::add);
         log.close();
-        assertThat(new String(kept.getFirst().key(), UTF_8)).isEqualTo("a");
+        assertThatThrownBy(kept.getFirst()::key).isInstanceOf(IllegalStateException.class);
     }
 
     private SegmentLog open() throws IOException {
