@@ -4,69 +4,68 @@
  */
 package dev.nightjar.server;
 
-import org.junit.jupiter.api.AfterEach;
-import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.concurrent.atomic.AtomicBoolean;
-import org.junit.jupiter.api.BeforeEach;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
 import com.google.protobuf.ByteString;
-import io.grpc.CallOptions;
-import io.grpc.ClientCall;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
-import java.util.concurrent.CountDownLatch;
 import dev.nightjar.api.etcdserverpb.DefragmentRequest;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.nio.file.Files;
-import java.util.concurrent.Future;
 import dev.nightjar.api.etcdserverpb.HashKVRequest;
-import java.io.IOException;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
-import dev.nightjar.api.mvccpb.KeyValue;
-import java.util.List;
-import java.util.concurrent.locks.LockSupport;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
-import io.grpc.ManagedChannel;
-import java.util.Map;
-import io.grpc.Metadata;
-import io.grpc.MethodDescriptor;
-import io.grpc.netty.NettyChannelBuilder;
-import java.nio.file.NoSuchFileException;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.nio.file.Path;
-import java.util.Random;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.api.etcdserverpb.SnapshotRequest;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Timeout;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
-import org.junit.jupiter.params.provider.ValueSource;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-
+import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.server.config.ServerConfig;
-import io.grpc.Status;
-import io.grpc.Context;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.netty.NettyChannelBuilder;
+import java.io.IOException;
 import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A server releases deleted files while it runs, and all files when it stops. */
 @Timeout(180)
 final class DataFileLifetimeTest {
     private static final Logger LOG = LoggerFactory.getLogger(DataFileLifetimeTest.class);
     private static final ByteString ALL = ByteString.copyFrom(new byte[] {0});
-    private static final RangeRequest EVERYTHING = RangeRequest.newBuilder().setKey(ALL).setRangeEnd(ALL).build();
+    private static final RangeRequest EVERYTHING =
+            RangeRequest.newBuilder().setKey(ALL).setRangeEnd(ALL).build();
 
     /** Together more than a response that is sent in one buffer. */
     private static final int KEYS = 100;
@@ -122,20 +121,25 @@ final class DataFileLifetimeTest {
     }
 
     private long revision() {
-        return kv().range(EVERYTHING.toBuilder().setCountOnly(true).build()).getHeader().getRevision();
+        return kv().range(EVERYTHING.toBuilder().setCountOnly(true).build())
+                .getHeader()
+                .getRevision();
     }
 
     private void compactAndDefragment(long revision) {
- compact(revision);
- defragment();
-}
+        compact(revision);
+        defragment();
+    }
 
- private void compact(long revision) {
-        var _ = kv().compact(CompactionRequest.newBuilder().setRevision(revision).setPhysical(true).build());
-        }
+    private void compact(long revision) {
+        var _ = kv().compact(CompactionRequest.newBuilder()
+                .setRevision(revision)
+                .setPhysical(true)
+                .build());
+    }
 
- private void defragment() {
-var _ = MaintenanceGrpc.newBlockingStub(channel).defragment(DefragmentRequest.getDefaultInstance());
+    private void defragment() {
+        var _ = MaintenanceGrpc.newBlockingStub(channel).defragment(DefragmentRequest.getDefaultInstance());
     }
 
     @Test
@@ -145,7 +149,8 @@ var _ = MaintenanceGrpc.newBlockingStub(channel).defragment(DefragmentRequest.ge
         for (int kind = 0; kind < 6; kind++) {
             read(kind, random);
         }
-        List<String> before = filesInUse().stream().filter(line -> line.endsWith(".seg")).toList();
+        List<String> before =
+                filesInUse().stream().filter(line -> line.endsWith(".seg")).toList();
 
         compactAndDefragment(write());
 
@@ -206,8 +211,8 @@ var _ = MaintenanceGrpc.newBlockingStub(channel).defragment(DefragmentRequest.ge
         stall(MaintenanceGrpc.getSnapshotMethod(), SnapshotRequest.getDefaultInstance(), begun);
         stall(WatchGrpc.getWatchMethod(), watchFrom(revision, false), begun);
         begun.await();
- defragment();
- assertThat(deletedFilesInUse()).isNotEmpty();
+        defragment();
+        assertThat(deletedFilesInUse()).isNotEmpty();
     }
 
     private <Q, R> void stall(MethodDescriptor<Q, R> method, Q request, CountDownLatch begun) {
@@ -266,7 +271,12 @@ var _ = MaintenanceGrpc.newBlockingStub(channel).defragment(DefragmentRequest.ge
 
     private void read(int kind, Random random) {
         switch (kind) {
-            case 0 -> assertValues(kv().range(RangeRequest.newBuilder().setKey(key(random.nextInt(KEYS))).build()), 1);
+            case 0 ->
+                assertValues(
+                        kv().range(RangeRequest.newBuilder()
+                                .setKey(key(random.nextInt(KEYS)))
+                                .build()),
+                        1);
             case 1 -> assertValues(kv().range(EVERYTHING), KEYS);
             case 2 -> {
                 TxnRequest.Builder txn = TxnRequest.newBuilder();

@@ -352,6 +352,4 @@ public final class Applier {
         ApiError error = begins ? version.lower(request.getVersion()) : version.restore();
         return error == null ? new Result.VersionSet(store.currentRevision()) : new Result.Failed(error);
     }
-
-    
 }

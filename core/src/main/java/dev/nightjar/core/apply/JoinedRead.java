@@ -119,7 +119,7 @@ final class JoinedRead implements LongRead {
     @Override
     public boolean holdsCompaction() {
         RangeCursor open = cursor;
- return view.holdsCompaction() || (open != null && open.holdsCompaction());
+        return view.holdsCompaction() || (open != null && open.holdsCompaction());
     }
 
     @Override

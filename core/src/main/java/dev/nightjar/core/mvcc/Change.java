@@ -19,8 +19,6 @@ public final class Change {
     /** Object headers, references and slot of one change. */
     public static final int OVERHEAD_BYTES = 144;
 
-    
-
     private final long revision;
     private final boolean delete;
     private final byte[] key;
@@ -29,14 +27,14 @@ public final class Change {
     private final @Nullable StoredRecord record;
 
     /** Keeps {@link #record} mapped while it is open. */
- private final @Nullable ReadScope scope;
+    private final @Nullable ReadScope scope;
 
-/** Null as long as only {@link #record} has it. */
+    /** Null as long as only {@link #record} has it. */
     private volatile byte @Nullable [] keyValue;
 
     private final long previousPlace;
     /** The state whose files {@link #previousPlace} refers to; null if this is not from a store. */
- private final @Nullable StoreState origin;
+    private final @Nullable StoreState origin;
 
     private volatile byte @Nullable [] previousKeyValue;
 
@@ -59,7 +57,7 @@ public final class Change {
             byte[] keyValue,
             long previousPlace,
             @Nullable StoreState origin) {
- this.origin = origin;
+        this.origin = origin;
         this.revision = revision;
         this.delete = delete;
         this.key = key;
@@ -67,13 +65,13 @@ public final class Change {
         this.previousPlace = previousPlace;
         keyValueBytes = keyValue.length;
         record = null;
- scope = null;
+        scope = null;
     }
 
     /** As it stands in history. */
     Change(StoredRecord stored, ReadScope scope) {
- this.scope = scope;
- origin = scope.state();
+        this.scope = scope;
+        origin = scope.state();
         revision = stored.revision();
         delete = stored.type() == RecordType.TOMBSTONE;
         key = stored.key();

@@ -273,7 +273,7 @@ public final class Compaction implements RecordStore.Owner {
         abandonImage();
         records.replaceBy(later.records());
         ended = true;
- hashes.endWalk();
+        hashes.endWalk();
         later.compaction().forgottenRecords.addAndGet(forgottenRecords.get()); // a count never goes back
     }
 

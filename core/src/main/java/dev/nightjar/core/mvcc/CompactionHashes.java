@@ -53,7 +53,7 @@ final class CompactionHashes {
     // Maintenance thread.
     private @Nullable Asked walked;
     private @Nullable HashWalk walk;
- private @Nullable ReadScope scope;
+    private @Nullable ReadScope scope;
 
     CompactionHashes(StoreState store, RecordStore records, long mostBytes) {
         this.store = store;
@@ -140,7 +140,7 @@ final class CompactionHashes {
             return null;
         }
         scope = ReadScope.open(store);
- RecordStore.Snapshot log = scope.snapshot();
+        RecordStore.Snapshot log = scope.snapshot();
         // As in etcd: if nothing at all is to be kept, what the compaction before had kept still counts.
         boolean keepsAny =
                 log.cursor(compaction.revision(), compaction.revision()).next() != null

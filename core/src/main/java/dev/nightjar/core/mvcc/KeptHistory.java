@@ -4,8 +4,8 @@
  */
 package dev.nightjar.core.mvcc;
 
-import org.jspecify.annotations.Nullable;
 import dev.nightjar.core.storage.RecordStore;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The history as it was at one moment, whatever is compacted since. See {@link ChangeSource#kept}. Each read holds its

@@ -42,10 +42,10 @@ public final class KvView {
     }
 
     KvView copyToHeap() {
- return new KvView(record.copyToHeap());
-}
+        return new KvView(record.copyToHeap());
+    }
 
-public long createRevision() {
+    public long createRevision() {
         return number(TAG_CREATE);
     }
 

@@ -4,8 +4,6 @@
  */
 package dev.nightjar.core.mvcc;
 
-import java.util.function.Function;
-
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.RecordStore;
 import java.io.IOException;
@@ -14,6 +12,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -49,7 +48,7 @@ public final class MvccStore implements AutoCloseable {
     private StoreState written;
 
     private MvccStore(StoreState state, BatchGate gate, Executor background) {
- this.replaced = new ReplacedStates(background);
+        this.replaced = new ReplacedStates(background);
         this.gate = gate;
         this.state = state;
         this.written = state;
@@ -64,7 +63,7 @@ public final class MvccStore implements AutoCloseable {
      */
     public static MvccStore open(RecordStore records, RowTable... tables) throws IOException {
         BatchGate gate = new BatchGate();
- return new MvccStore(StoreState.open(records, gate, NO_HELPER, tables), gate, Runnable::run);
+        return new MvccStore(StoreState.open(records, gate, NO_HELPER, tables), gate, Runnable::run);
     }
 
     /**
@@ -114,14 +113,12 @@ public final class MvccStore implements AutoCloseable {
         return state.records().sizeBytes();
     }
 
-    
-
     /** Bytes of files that have been deleted, but whose room comes back only when nobody can read them any more. */
-public long removedBytes() {
- return state.records().removedBytes() + replaced.diskBytes();
-}
+    public long removedBytes() {
+        return state.records().removedBytes() + replaced.diskBytes();
+    }
 
-/** Bytes of the records that a reader can still reach. */
+    /** Bytes of the records that a reader can still reach. */
     public long sizeInUseBytes() {
         return state.sizeInUseBytes();
     }
@@ -172,8 +169,8 @@ public long removedBytes() {
      */
     public ReadView view(long revision) {
         try (ReadScope scope = openScope()) {
- return scope.state().view(revision);
-}
+            return scope.state().view(revision);
+        }
     }
 
     /**
@@ -193,10 +190,10 @@ public long removedBytes() {
     public @Nullable RangeCursor shortCursor(RangeQuery query, long mostKeys, MemoryBudget budget) {
         RangeCursor cursor = cursor(query).lookingAtMost(mostKeys).measure(budget);
         if (cursor.gaveUp()) {
- cursor.close();
- return null;
-}
- return cursor;
+            cursor.close();
+            return null;
+        }
+        return cursor;
     }
 
     /**
@@ -214,7 +211,7 @@ public long removedBytes() {
 
     private RangeCursor cursor(RangeQuery query) {
         ReadScope scope = openScope();
- return new RangeCursor(scope, new PublishedSource(scope), query);
+        return new RangeCursor(scope, new PublishedSource(scope), query);
     }
 
     /**
@@ -230,15 +227,15 @@ public long removedBytes() {
      */
     public KvHash hash(long revision, BooleanSupplier canceled) {
         try (ReadScope scope = openScope()) {
- return scope.state().hash(revision, canceled);
-}
+            return scope.state().hash(revision, canceled);
+        }
     }
 
     /** The same without what is known of compactions: from equal histories, compacted to one revision, equal hashes. */
     public KvHash computeHash(long revision, BooleanSupplier canceled) {
         try (ReadScope scope = openScope()) {
- return scope.state().computeHash(revision, canceled);
-}
+            return scope.state().computeHash(revision, canceled);
+        }
     }
 
     /**
@@ -247,7 +244,7 @@ public long removedBytes() {
      * @return the applied index that survives a power loss from now on
      */
     public long sync() throws IOException {
-        
+
         return state.records().sync();
     }
 
@@ -411,16 +408,14 @@ public long removedBytes() {
     @Override
     public void close() throws IOException {
         if (written != state) {
- StoreState before = state;
- state = written;
- replaced.add(before);
-}
- try (replaced) {
+            StoreState before = state;
+            state = written;
+            replaced.add(before);
+        }
+        try (replaced) {
             written.close();
         }
     }
-
-    
 
     /** Opens a read of the state that readers see now. */
     ReadScope openScope() {

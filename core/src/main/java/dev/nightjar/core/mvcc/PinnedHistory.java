@@ -17,15 +17,15 @@ import org.jspecify.annotations.Nullable;
 public final class PinnedHistory implements AutoCloseable {
 
     private final ReadScope scope;
-private final StoreState store;
+    private final StoreState store;
     private final RecordStore.Snapshot log;
     private final FrameInfo state;
     private final AtomicBoolean open = new AtomicBoolean(true);
 
     /** Takes over the scope and a pin of the compacted revision. */
     private PinnedHistory(ReadScope scope, RecordStore.Snapshot log, FrameInfo state) {
- this.scope = scope;
- this.store = scope.state();
+        this.scope = scope;
+        this.store = scope.state();
         this.log = log;
         this.state = state;
     }
@@ -33,11 +33,11 @@ private final StoreState store;
     /** All that is kept now, up to the published revision; to be closed. */
     public static PinnedHistory of(MvccStore store) {
         ReadScope scope = store.openScope();
- StoreState now = scope.state();
+        StoreState now = scope.state();
         long stamp = now.lock().readLock();
         try {
             RecordStore.Snapshot log = scope.snapshot();
-FrameInfo state = now.visible();
+            FrameInfo state = now.visible();
             now.pins().pin(state.compactedRevision());
             return new PinnedHistory(scope, log, state);
         } finally {
@@ -81,9 +81,7 @@ FrameInfo state = now.visible();
 
     /** Whether a compaction waits for the end of this, or room on the disk that a packed file has left. */
     public boolean holdsSpace() {
-        return open.get()
-                && (store.hasPassed(state.compactedRevision())
-                        || scope.holdsDeletedFiles());
+        return open.get() && (store.hasPassed(state.compactedRevision()) || scope.holdsDeletedFiles());
     }
 
     /** Lets compaction pass. Further calls do nothing. */
@@ -91,7 +89,7 @@ FrameInfo state = now.visible();
     public void close() {
         if (open.getAndSet(false)) {
             store.pins().unpin(state.compactedRevision());
- scope.close();
+            scope.close();
         }
     }
 }

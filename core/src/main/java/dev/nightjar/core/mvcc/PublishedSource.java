@@ -14,9 +14,9 @@ final class PublishedSource implements RangeReader.Source {
     private final ReadScope scope;
 
     PublishedSource(ReadScope scope) {
- this.store = scope.state();
- this.scope = scope;
-}
+        this.store = scope.state();
+        this.scope = scope;
+    }
 
     @Override
     public RecordStore.Places places() {

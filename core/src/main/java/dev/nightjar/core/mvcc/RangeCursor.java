@@ -47,7 +47,7 @@ public final class RangeCursor implements LongRead {
     private byte tag = TAG_KV;
 
     private final ReadScope scope;
-private final StoreState store;
+    private final StoreState store;
     private final RangeReader.Source reader;
     private final RangeQuery query;
     private final RangeWalk walk;
@@ -76,9 +76,9 @@ private final StoreState store;
     private long copiedBytes;
 
     /** @param scope closed with the cursor */
- RangeCursor(ReadScope scope, RangeReader.Source reader, RangeQuery query) {
- this.scope = scope;
- this.store = scope.state();
+    RangeCursor(ReadScope scope, RangeReader.Source reader, RangeQuery query) {
+        this.scope = scope;
+        this.store = scope.state();
         this.reader = reader;
         this.query = query;
         this.walk = new RangeWalk(store, reader, query);
@@ -378,7 +378,7 @@ private final StoreState store;
         open = false;
         walk.unpin();
         scope.close();
-budget.release(restBytes);
+        budget.release(restBytes);
         restBytes = 0;
         SortedPlaces sort = sorted;
         if (sort != null) {

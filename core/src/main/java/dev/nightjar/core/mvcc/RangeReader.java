@@ -4,7 +4,6 @@
  */
 package dev.nightjar.core.mvcc;
 
-
 import dev.nightjar.core.storage.RecordStore;
 import java.util.List;
 import java.util.function.Predicate;
@@ -95,8 +94,9 @@ final class RangeReader {
     }
 
     /** The records belong to the source's scope, so they outlive the cursor. */
-private RangeResult readRange() {
-        try (RangeCursor cursor = new RangeCursor(ReadScope.open(store), source, query).measure(MemoryBudget.UNLIMITED)) {
+    private RangeResult readRange() {
+        try (RangeCursor cursor =
+                new RangeCursor(ReadScope.open(store), source, query).measure(MemoryBudget.UNLIMITED)) {
             return new RangeResult(cursor.revision(), cursor.count(), cursor.more(), cursor.views());
         }
     }

@@ -17,6 +17,7 @@ import java.util.List;
 public record RangeResult(long revision, long count, boolean more, List<KvView> kvs) {
     /** A copy that stays valid after the read has ended. */
     RangeResult copyToHeap() {
-        return new RangeResult(revision, count, more, kvs.stream().map(KvView::copyToHeap).toList());
+        return new RangeResult(
+                revision, count, more, kvs.stream().map(KvView::copyToHeap).toList());
     }
 }

@@ -4,8 +4,6 @@
  */
 package dev.nightjar.core.mvcc;
 
-import dev.nightjar.core.storage.RecordStore;
-
 /** What reads will come to, told before they are made. Any thread. */
 public final class ReadEstimate {
 
@@ -24,7 +22,9 @@ public final class ReadEstimate {
      */
     public long heldBytes(RangeQuery query) {
         if (query.isSingleKey()) {
-            return store.range(RangeQuery.of(query.key()), found -> found.kvs().isEmpty() ? 0 : found.kvs().getFirst().encodedLength());
+            return store.range(
+                    RangeQuery.of(query.key()),
+                    found -> found.kvs().isEmpty() ? 0 : found.kvs().getFirst().encodedLength());
         }
         if (countEntries(query, query.limit() + 1, MAX_SKIPPED_ENTRIES) > MAX_SKIPPED_ENTRIES) {
             return Integer.MAX_VALUE;
@@ -46,18 +46,18 @@ public final class ReadEstimate {
     /** Stops at the end of the chunk in which {@code keys} existing keys or over {@code enough} entries are seen. */
     private long countEntries(RangeQuery query, long keys, long enough) {
         try (ReadScope scope = store.openScope()) {
-StoreState now = scope.state();
-        EntryCounter counter = new EntryCounter(query, now.publishedRevision());
-        while (!counter.isDone() && counter.keys < keys && counter.entries <= enough) {
-            long stamp = now.lock().readLock();
-            try {
-                counter.readChunk(now.index());
-            } finally {
-                now.lock().unlockRead(stamp);
+            StoreState now = scope.state();
+            EntryCounter counter = new EntryCounter(query, now.publishedRevision());
+            while (!counter.isDone() && counter.keys < keys && counter.entries <= enough) {
+                long stamp = now.lock().readLock();
+                try {
+                    counter.readChunk(now.index());
+                } finally {
+                    now.lock().unlockRead(stamp);
+                }
             }
+            return counter.entries;
         }
-        return counter.entries;
-}
     }
 
     private static final class EntryCounter extends EntryWalk {

@@ -4,10 +4,10 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.storage.RecordStore;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import dev.nightjar.core.storage.RecordStore;
 
 /**
  * The references that one read holds: to a {@link StoreState}, which keeps its index allocated, and to every snapshot

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.core.mvcc;
 
-
 import dev.nightjar.core.storage.RecordStore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
@@ -23,9 +22,9 @@ public final class ReadView implements AutoCloseable {
     private final AtomicBoolean open = new AtomicBoolean(true);
 
     /** Takes over the scope and a pin of the revision. */
- ReadView(ReadScope scope, long revision) {
- this.store = scope.state();
- this.scope = scope;
+    ReadView(ReadScope scope, long revision) {
+        this.store = scope.state();
+        this.scope = scope;
         this.revision = revision;
     }
 
@@ -69,7 +68,7 @@ public final class ReadView implements AutoCloseable {
      */
     public RangeCursor cursor(RangeQuery query, @Nullable ChangedKeys changed, MemoryBudget budget) {
         ReadScope own = ReadScope.open(store);
- return new RangeCursor(own, new Source(own, changed), query).measure(budget);
+        return new RangeCursor(own, new Source(own, changed), query).measure(budget);
     }
 
     /** Whether a compaction has passed the view's revision, and cannot do its work because of it. */
@@ -82,17 +81,17 @@ public final class ReadView implements AutoCloseable {
     public void close() {
         if (open.getAndSet(false)) {
             store.pins().unpin(revision);
- scope.close();
+            scope.close();
         }
     }
 
     /** The published state, with revisions that compaction has passed. */
     private final class Source implements RangeReader.Source {
         private final RangeReader.Source published;
-private final @Nullable ChangedKeys changed;
+        private final @Nullable ChangedKeys changed;
 
         Source(ReadScope scope, @Nullable ChangedKeys changed) {
- this.published = new PublishedSource(scope);
+            this.published = new PublishedSource(scope);
             this.changed = changed;
         }
 

@@ -119,7 +119,7 @@ sealed interface RecordSource {
                     return record;
                 }
             }
-            
+
             return null;
         }
 

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.core.mvcc;
 
-import org.jspecify.annotations.Nullable;
 import dev.nightjar.core.storage.StoredRecord;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the records that changes have replaced. A change names the place that its key's record had then; if that file

@@ -4,13 +4,13 @@
  */
 package dev.nightjar.core.mvcc;
 
+import java.io.IOException;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
-import java.io.IOException;
+import java.util.concurrent.RejectedExecutionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.Set;
 
 /** States that an installed snapshot has replaced; each is freed after its last reader is done. Thread-safe. */
 final class ReplacedStates implements AutoCloseable {
@@ -43,7 +43,7 @@ final class ReplacedStates implements AutoCloseable {
             } catch (IOException e) {
                 LOG.atWarn().setCause(e).log("failed to close the files of a replaced store");
             }
- states.remove(state);
+            states.remove(state);
         }
     }
 

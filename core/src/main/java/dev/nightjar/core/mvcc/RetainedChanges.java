@@ -6,8 +6,8 @@ package dev.nightjar.core.mvcc;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps changes readable after the scans that showed them have returned, without copying their values. One thread at a

@@ -4,9 +4,8 @@
  */
 package dev.nightjar.core.mvcc;
 
-import dev.nightjar.core.storage.StoredRecord;
-
 import dev.nightjar.core.storage.RecordStore;
+import dev.nightjar.core.storage.StoredRecord;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -46,24 +45,24 @@ final class StoreChanges implements ChangeSource {
     @Override
     public long scanKeys(byte[] from, byte @Nullable [] end, long fromRevision, long toRevision, Visitor visitor) {
         try (ReadScope scope = store.openScope()) {
-StoreState state = scope.state();
- KeyChanges changes = new KeyChanges(from, end, fromRevision, toRevision);
-        RecordStore.Snapshot snapshot;
-        long stamp = state.lock().readLock();
-        try {
-            if (fromRevision < state.compactedRevision()) {
-                return -1;
+            StoreState state = scope.state();
+            KeyChanges changes = new KeyChanges(from, end, fromRevision, toRevision);
+            RecordStore.Snapshot snapshot;
+            long stamp = state.lock().readLock();
+            try {
+                if (fromRevision < state.compactedRevision()) {
+                    return -1;
+                }
+                if (!changes.find(state.index())) {
+                    return MANY;
+                }
+                snapshot = scope.snapshot();
+            } finally {
+                state.lock().unlockRead(stamp);
             }
-            if (!changes.find(state.index())) {
-                return MANY;
-            }
-            snapshot = scope.snapshot();
- } finally {
-            state.lock().unlockRead(stamp);
+            return changes.show(snapshot, scope, visitor);
         }
-        return changes.show(snapshot, scope, visitor);
     }
-}
 
     @Override
     public @Nullable RevisionChanges revisions(long fromRevision, long toRevision) {
@@ -80,7 +79,10 @@ StoreState state = scope.state();
         ReadScope scope = store.openScope();
         StoreState state = scope.state();
         return new KeptHistory(
-                scope, scope.snapshot(), state.compactedRevision(), state.batch().current().revision());
+                scope,
+                scope.snapshot(),
+                state.compactedRevision(),
+                state.batch().current().revision());
     }
 
     @Override

@@ -35,12 +35,12 @@ public final class StoreCheck {
      */
     public static long check(FileSystem files, Path root, Consumer<CheckResult> report) throws IOException {
         try (StoredLog log = LogCheck.check(files, root, report)) {
-        if (log == null) {
-            return 0;
+            if (log == null) {
+                return 0;
+            }
+            report.accept(checkImage(log));
+            return log.last().appliedIndex();
         }
-        report.accept(checkImage(log));
-        return log.last().appliedIndex();
-}
     }
 
     /**

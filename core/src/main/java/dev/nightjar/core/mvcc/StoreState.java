@@ -4,12 +4,11 @@
  */
 package dev.nightjar.core.mvcc;
 
-import dev.nightjar.core.storage.RefCount;
-
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.ImageReader;
 import dev.nightjar.core.storage.RecordStore;
+import dev.nightjar.core.storage.RefCount;
 import dev.nightjar.core.storage.StoredRecord;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -41,7 +40,7 @@ final class StoreState {
 
     private final ReadPins pins = new ReadPins();
     private final UnpublishedCounts unpublished = new UnpublishedCounts();
-    
+
     private final Compaction compaction;
     private final CompactionHashes compactionHashes;
     /** Bytes of the changes that somebody can still reach. */
@@ -69,7 +68,7 @@ final class StoreState {
         this.rows = rows;
         this.batch = new WriteBatch(records, rows, gate);
         this.visible = batch.current();
-        
+
         this.compactionHashes = new CompactionHashes(this, records, CompactionHashes.MOST_BYTES);
         this.compaction = new Compaction(this, records, bytesInUse, compactionHashes);
     }
@@ -187,8 +186,8 @@ final class StoreState {
     /** See {@link MvccStore#computeHash}. */
     KvHash computeHash(long revision, BooleanSupplier canceled) {
         try (ReadScope scope = ReadScope.open(this)) {
- return KvHash.of(this, new PublishedSource(scope), revision, canceled);
-}
+            return KvHash.of(this, new PublishedSource(scope), revision, canceled);
+        }
     }
 
     // ---- apply thread
@@ -323,8 +322,8 @@ final class StoreState {
     }
 
     RefCount references() {
- return references;
-}
+        return references;
+    }
 
     Compaction compaction() {
         return compaction;

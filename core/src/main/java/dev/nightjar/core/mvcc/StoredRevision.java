@@ -4,10 +4,9 @@
  */
 package dev.nightjar.core.mvcc;
 
-import java.util.function.Function;
-
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.StoredRecord;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Reads revisions from the records of one snapshot, and what they replaced as far as that has not moved before. */

@@ -88,8 +88,8 @@ final class WriteBatch {
             throw new IllegalStateException("not the open transaction");
         }
         transaction = null;
- closeScope();
- current = new FrameInfo(
+        closeScope();
+        current = new FrameInfo(
                 current.appliedIndex(), current.appliedTerm(), ended.revision(), current.compactedRevision());
     }
 
@@ -151,8 +151,8 @@ final class WriteBatch {
 
     List<Change> commit(long appliedIndex, long appliedTerm) {
         requireBetweenTransactions();
- closeScope();
- current = new FrameInfo(appliedIndex, appliedTerm, current.revision(), current.compactedRevision());
+        closeScope();
+        current = new FrameInfo(appliedIndex, appliedTerm, current.revision(), current.compactedRevision());
         Frame written = frame;
         if (written == null) {
             return List.of();

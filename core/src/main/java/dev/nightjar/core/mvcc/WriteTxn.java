@@ -4,7 +4,6 @@
  */
 package dev.nightjar.core.mvcc;
 
-
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.RecordFields;
 import dev.nightjar.core.storage.RecordStore;
@@ -226,9 +225,7 @@ public final class WriteTxn {
     private void changed(Frame frame, boolean delete, byte[] key, long place) {
         long revision = baseRevision + 1;
         if (store.batch().lists(revision)) {
-            store.batch()
-                    .changed(new Change(
-                            revision, delete, key, frame.body(place), previousPlace, store));
+            store.batch().changed(new Change(revision, delete, key, frame.body(place), previousPlace, store));
         }
         store.written(frame.nextPlace() - place);
     }

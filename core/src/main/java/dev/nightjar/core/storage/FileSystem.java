@@ -4,9 +4,8 @@
  */
 package dev.nightjar.core.storage;
 
-import java.lang.foreign.Arena;
-
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

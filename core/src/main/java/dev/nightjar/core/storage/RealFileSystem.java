@@ -4,7 +4,6 @@
  */
 package dev.nightjar.core.storage;
 
-
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;

@@ -27,10 +27,8 @@ public interface RecordStore extends AutoCloseable {
     /** Bytes of all records and what surrounds them. */
     long sizeBytes();
 
-/** Bytes of files that have been deleted, but whose room comes back only when nobody can read them any more. */
-long removedBytes();
-
-    
+    /** Bytes of files that have been deleted, but whose room comes back only when nobody can read them any more. */
+    long removedBytes();
 
     /**
      * Makes durable what has been appended.

@@ -143,7 +143,7 @@ final class Recovery {
     static Inspection inspect(FileSystem files, Path directory, long syncedPosition, boolean isCopy)
             throws IOException {
         List<String> names = files.list(directory);
-Recovery recovery = new Recovery(files, directory, syncedPosition, false);
+        Recovery recovery = new Recovery(files, directory, syncedPosition, false);
         Result result = recovery.run(null, Runnable::run);
         if (!isCopy) {
             requireTail(result);
@@ -158,8 +158,8 @@ Recovery recovery = new Recovery(files, directory, syncedPosition, false);
                     directory.resolve(name.toString()), 0, "a file that a packed one has taken the place of"));
         }
         for (String name : names) {
- if (name.endsWith(TEMPORARY)) {
- findings.add(Finding.cutAtStart(directory.resolve(name), 0, "a file that was never completed"));
+            if (name.endsWith(TEMPORARY)) {
+                findings.add(Finding.cutAtStart(directory.resolve(name), 0, "a file that was never completed"));
             }
         }
         return new Inspection(result, findings);

@@ -4,16 +4,15 @@
  */
 package dev.nightjar.core.storage;
 
-import java.lang.foreign.Arena;
-import java.util.List;
-import java.util.Objects;
-
 import dev.nightjar.core.storage.FileSystem.StoreFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -71,7 +70,7 @@ final class Segment {
         this.header = header;
         this.path = path;
         this.file = file;
-        
+
         this.lastRevision = header.before().revision();
     }
 
@@ -145,7 +144,7 @@ final class Segment {
         long newEnd = start + frame.remaining();
         writeFully(target, frame, start);
         // A merged file is not read before it is finished.
- if (!header.isPacked() && newEnd > memory.byteSize()) {
+        if (!header.isPacked() && newEnd > memory.byteSize()) {
             makeRoom(target, newEnd);
         }
         usage.rowsAdded(frameRowBytes);

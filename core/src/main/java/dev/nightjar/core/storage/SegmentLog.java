@@ -5,9 +5,6 @@
 package dev.nightjar.core.storage;
 
 import dev.nightjar.core.storage.RecordStore.PendingCheckpoint;
-import dev.nightjar.core.apply.Result;
-
-
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -196,14 +193,12 @@ public final class SegmentLog implements RecordStore {
         return segments.sizeBytes();
     }
 
-    
+    @Override
+    public long removedBytes() {
+        return segments.removedBytes();
+    }
 
     @Override
- public long removedBytes() {
- return segments.removedBytes();
-}
-
-@Override
     public long sync() throws IOException {
         return syncs.sync();
     }
@@ -239,14 +234,14 @@ public final class SegmentLog implements RecordStore {
     @Override
     public long release(long place) {
         try (SegmentTable table = acquire()) {
-Segment segment = table.find(Place.fileId(place));
-        if (segment == null) {
-            return 0;
+            Segment segment = table.find(Place.fileId(place));
+            if (segment == null) {
+                return 0;
+            }
+            StoredRecord record = segment.read(Place.offset(place));
+            segment.usage().released(record);
+            return record.totalBytes();
         }
-        StoredRecord record = segment.read(Place.offset(place));
-        segment.usage().released(record);
-        return record.totalBytes();
-}
     }
 
     @Override
@@ -300,18 +295,18 @@ Segment segment = table.find(Place.fileId(place));
     public ImageWriter beginImage(long forgottenRevision) throws IOException {
         Tail now = tail;
         try (SegmentTable table = acquire()) {
-return images.begin(
-                this,
-                new ImageHead(
-                        now.segment().header().storeId(),
-                        now.segment().checksumBefore(now.end()),
-                        now.position(),
-                        now.info().revision(),
-                        forgottenRevision,
-                        resetPlace.get(),
-                        Images.accounts(table, now.position(), now.rowBytes()),
-                        Images.sealed(table, now.position())));
-}
+            return images.begin(
+                    this,
+                    new ImageHead(
+                            now.segment().header().storeId(),
+                            now.segment().checksumBefore(now.end()),
+                            now.position(),
+                            now.info().revision(),
+                            forgottenRevision,
+                            resetPlace.get(),
+                            Images.accounts(table, now.position(), now.rowBytes()),
+                            Images.sealed(table, now.position())));
+        }
     }
 
     /** Makes durable what an image may refer to. */
@@ -441,7 +436,7 @@ return images.begin(
         SegmentHeader header =
                 SegmentHeader.after(full.segment(), segments.takeFileId(), full.info(), syncs.position());
         segments.remap(full.segment());
-Segment next = segments.add(header, options.segmentBytes);
+        Segment next = segments.add(header, options.segmentBytes);
         tail = Tail.of(next, full.info());
     }
 
@@ -483,7 +478,7 @@ Segment next = segments.add(header, options.segmentBytes);
             next.isBeside = false;
             syncs.end();
             segments.closeFiles();
-            
+
         } catch (IOException e) {
             throw failure.failed("the change to a snapshot", e);
         } finally {
@@ -495,7 +490,7 @@ Segment next = segments.add(header, options.segmentBytes);
     @Override
     public void close() throws IOException {
         if (isBeside) {
- discard();
+            discard();
             directory.removeLeftOver(segments.data());
             return;
         }

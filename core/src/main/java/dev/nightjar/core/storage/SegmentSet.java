@@ -4,17 +4,15 @@
  */
 package dev.nightjar.core.storage;
 
-import java.lang.foreign.Arena;
-import java.util.ArrayList;
-import java.util.concurrent.Executor;
-import java.util.function.UnaryOperator;
-
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 
 /**
  * The segments of an open log and the names of their files. The apply thread adds a new one, maintenance puts packed
@@ -35,20 +33,20 @@ final class SegmentSet {
     /** Whether a segment has been added whose name may not be durable; set before the segment gets a frame. */
     private volatile boolean namesChanged;
 
-    
-
     private final Consumer<CorruptStoreException> corruptionListener;
 
     SegmentSet(
             FileSystem files,
             Path data,
-            Recovery.Result recovered, Executor background, Consumer<CorruptStoreException> corruptionListener) {
+            Recovery.Result recovered,
+            Executor background,
+            Consumer<CorruptStoreException> corruptionListener) {
         this.corruptionListener = corruptionListener;
         recovered.segments().forEach(segment -> segment.onCorruption(corruptionListener));
         this.files = files;
         this.data = data;
         this.unmapper = new Unmapper(background);
- this.table = new SegmentTable(recovered.segments(), List.of(), unmapper::tableReleased);
+        this.table = new SegmentTable(recovered.segments(), List.of(), unmapper::tableReleased);
         this.nextFileId = new AtomicInteger(recovered.nextFileId());
     }
 
@@ -86,14 +84,12 @@ final class SegmentSet {
         return bytes;
     }
 
-    
-
     /** Bytes of deleted files that the disk still has to keep. */
- long removedBytes() {
- return unmapper.diskBytes();
-}
+    long removedBytes() {
+        return unmapper.diskBytes();
+    }
 
-/** Makes the names of all files durable. */
+    /** Makes the names of all files durable. */
     void syncNames() throws IOException {
         files.syncDirectory(data);
     }
@@ -175,14 +171,11 @@ final class SegmentSet {
     /** Removes segments whose content is in a packed file and whose places nobody has any more. */
     void retire(List<Segment> run) throws IOException {
         publish(SegmentTable::withoutRetired).close();
- unmapper.unmapUnused();
+        unmapper.unmapUnused();
         for (Segment segment : run) {
             files.delete(segment.path());
-            
         }
     }
-
-    
 
     /** Unmaps and closes all files as they are, regardless of readers. */
     void close() throws IOException {

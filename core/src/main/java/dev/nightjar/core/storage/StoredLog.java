@@ -51,8 +51,8 @@ public final class StoredLog implements AutoCloseable {
     static StoredLog inData(FileSystem files, Path data) throws IOException {
         Recovery.Inspection inspection = Recovery.inspect(files, data, syncedPosition(files, data), false);
         for (Segment segment : inspection.result().segments()) {
- segment.closeFile();
- }
+            segment.closeFile();
+        }
         return new StoredLog(files, data, inspection);
     }
 

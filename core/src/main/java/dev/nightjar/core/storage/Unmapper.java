@@ -5,15 +5,15 @@
 package dev.nightjar.core.storage;
 
 import java.lang.foreign.Arena;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.Executor;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import java.util.function.Predicate;
-import java.util.Queue;
-import java.util.concurrent.RejectedExecutionException;
 
 /**
  * Closes obsolete mappings as soon as no reader can use them. Thread-safe.
@@ -77,7 +77,7 @@ final class Unmapper {
             Obsolete next = all.next();
             if (due.test(next)) {
                 unmap(next.mapping);
- all.remove();
+                all.remove();
             }
         }
     }

@@ -4,10 +4,9 @@
  */
 package dev.nightjar.core.watch;
 
-import dev.nightjar.core.mvcc.RetainedChanges;
-
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.ChangeSource;
+import dev.nightjar.core.mvcc.RetainedChanges;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongSupplier;
@@ -23,7 +22,7 @@ abstract sealed class CatchUpPass permits HistoryScan, KeyLookup {
 
     private final List<Member> members = new ArrayList<>();
     private final RetainedChanges retained = new RetainedChanges();
-private final KeyHash keyHash;
+    private final KeyHash keyHash;
     private final int changesLimit;
     private final long bytesLimit;
     private long previousFrom = Long.MAX_VALUE;
@@ -156,11 +155,11 @@ private final KeyHash keyHash;
     }
 
     /** Releases the files of the changes found, after they have been delivered. */
- final void release() {
- retained.close();
-}
+    final void release() {
+        retained.close();
+    }
 
-final int changes() {
+    final int changes() {
         return changes;
     }
 

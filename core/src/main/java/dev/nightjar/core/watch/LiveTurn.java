@@ -200,11 +200,11 @@ final class LiveTurn {
     private void abandon() {
         inside = false;
         changes = 0;
- if (chunk != null) {
- chunk.close();
- chunk = null;
-}
- found.clear();
+        if (chunk != null) {
+            chunk.close();
+            chunk = null;
+        }
+        found.clear();
     }
 
     private boolean visit(Change change) {
@@ -320,14 +320,14 @@ final class LiveTurn {
     private void arrived(HistoryChunk fetched) {
         fetching = false;
         chunk = fetched;
-Throwable failure = fetched.failure();
+        Throwable failure = fetched.failure();
         if (fetched.from() != cursor + 1 || fetched.isGone()) {
             abandon();
         } else if (failure != null) {
             abandon();
             shard.states().failSynced(failure);
             leap(shard.source().publishedRevision());
-}
+        }
     }
 
     private void match(HistoryChunk fetched) {

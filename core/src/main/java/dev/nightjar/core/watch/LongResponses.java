@@ -29,7 +29,7 @@ final class LongResponses {
     static final class OfStream {
         private final WatcherQueue waiting = new WatcherQueue();
         private @Nullable LongResponse current;
- private @Nullable LongResponse beingRead;
+        private @Nullable LongResponse beingRead;
         private boolean due;
 
         /** The stream has taken nothing since its response was found to wait. */
@@ -124,7 +124,7 @@ final class LongResponses {
                 return;
             }
             reading = true;
- stream.longResponses.beingRead = response;
+            stream.longResponses.beingRead = response;
             shard.read(response::read, () -> arrived(stream, response));
         } else {
             write(stream, response);

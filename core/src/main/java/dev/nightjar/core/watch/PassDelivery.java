@@ -35,9 +35,9 @@ final class PassDelivery {
             worked = shard.nanoTime() - begun;
         }
         if (isDone()) {
- pass.release();
-}
-return worked;
+            pass.release();
+        }
+        return worked;
     }
 
     boolean isDone() {

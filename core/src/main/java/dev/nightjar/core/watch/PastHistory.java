@@ -83,8 +83,8 @@ final class PastHistory {
 
     void clear() {
         for (Kept kept = histories.poll(); kept != null; kept = histories.poll()) {
- kept.history.close();
-}
+            kept.history.close();
+        }
     }
 
     /**

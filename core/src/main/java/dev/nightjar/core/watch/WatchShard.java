@@ -4,7 +4,6 @@
  */
 package dev.nightjar.core.watch;
 
-import dev.nightjar.core.mvcc.ChangeHistory;
 import dev.nightjar.core.mvcc.ChangeSource;
 import java.lang.invoke.VarHandle;
 import java.util.ArrayList;
@@ -145,7 +144,7 @@ public final class WatchShard {
     }
 
     /** A compaction is about to take effect. */
- void compacting(long revision) {
+    void compacting(long revision) {
         compacting.accumulateAndGet(revision, Math::max);
         VarHandle.fullFence();
         if (active) {

@@ -5,7 +5,6 @@
 package dev.nightjar.core.watch;
 
 import dev.nightjar.core.mvcc.Change;
-import dev.nightjar.core.mvcc.ChangeHistory;
 import dev.nightjar.core.mvcc.ChangeSource;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -74,7 +73,7 @@ public final class WatchableStore {
         if (source.compactedRevision() >= revision) {
             throw new IllegalStateException("compaction " + revision + " has taken effect already");
         }
-        
+
         shards.forEach(shard -> shard.compacting(revision));
     }
 

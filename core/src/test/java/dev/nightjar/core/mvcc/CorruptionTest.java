@@ -308,7 +308,8 @@ class CorruptionTest {
                 put(store, "a", "x".repeat(length));
                 put(store, "b", "x".repeat(length) + "canary");
                 try (ReadView read = store.view(0);
-                        RevisionChanges changes = Objects.requireNonNull(store.changes().revisions(3, 3));
+                        RevisionChanges changes =
+                                Objects.requireNonNull(store.changes().revisions(3, 3));
                         RangeCursor cursor = store.cursor(all(), MemoryBudget.UNLIMITED)) {
                     KvView view = read.range(all()).kvs().getLast();
                     Change change = Objects.requireNonNull(changes.next());

@@ -9,7 +9,6 @@ import static dev.nightjar.core.mvcc.StoreSteps.commit;
 import static dev.nightjar.core.mvcc.StoreSteps.put;
 import static dev.nightjar.core.mvcc.StoreSteps.putMany;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.SegmentLog;
@@ -17,7 +16,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -203,16 +201,14 @@ class InstallBesideReadsTest {
         putMany(leader, KEYS, "at last");
         install();
         assertThat(follower.removedBytes()).isPositive();
- 
+
         assertThat(view.range(all()).kvs()).hasSize(KEYS).allMatch(kv -> kv.modRevision() == 2);
         view.close();
- assertThat(follower.removedBytes()).isZero();
- 
- assertThat(follower.range(all()).kvs()).hasSize(KEYS);
+        assertThat(follower.removedBytes()).isZero();
+
+        assertThat(follower.range(all()).kvs()).hasSize(KEYS);
         try (var data = Files.list(directory.resolve("follower"))) {
             assertThat(data.filter(Files::isDirectory)).hasSize(1);
         }
     }
-
-    
 }

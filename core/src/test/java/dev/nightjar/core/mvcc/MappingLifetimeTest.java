@@ -4,47 +4,44 @@
  */
 package dev.nightjar.core.mvcc;
 
-import org.junit.jupiter.api.AfterEach;
-import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.concurrent.atomic.AtomicBoolean;
-import org.junit.jupiter.api.BeforeEach;
-import java.nio.ByteBuffer;
-import dev.nightjar.core.storage.Checkpoints;
-import java.util.concurrent.Executor;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.nio.file.Files;
-import java.util.concurrent.Future;
-import java.io.IOException;
-import java.util.List;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import java.nio.file.NoSuchFileException;
-import java.util.Objects;
-import java.nio.file.Path;
-import java.util.Queue;
-import java.util.Random;
-import dev.nightjar.core.storage.SegmentLog;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
-import static org.assertj.core.api.Assertions.assertThat;
-
 import static dev.nightjar.core.mvcc.StoreSteps.NEVER;
 import static dev.nightjar.core.mvcc.StoreSteps.all;
 import static dev.nightjar.core.mvcc.StoreSteps.bytes;
-import static dev.nightjar.core.mvcc.StoreSteps.commit;
 import static dev.nightjar.core.mvcc.StoreSteps.compactAndPack;
-import static dev.nightjar.core.mvcc.StoreSteps.put;
 import static dev.nightjar.core.mvcc.StoreSteps.putMany;
 import static dev.nightjar.core.mvcc.StoreSteps.text;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.nightjar.core.storage.Checkpoints;
 import dev.nightjar.core.storage.FileSystem;
+import dev.nightjar.core.storage.SegmentLog;
+import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.Random;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Segments on real files are mapped exactly as long as the store or a reader needs them. */
 @Timeout(120)
@@ -275,7 +272,8 @@ class MappingLifetimeTest {
 
         assertThat(StoreFigures.read(FileSystem.real(), directory).keys()).isEqualTo(KEYS);
         assertThat(StoreCheck.check(FileSystem.real(), directory, _ -> {})).isPositive();
-        assertThat(StoreCheck.checkCheckpoint(FileSystem.real(), checkpoint, _ -> {})).isPositive();
+        assertThat(StoreCheck.checkCheckpoint(FileSystem.real(), checkpoint, _ -> {}))
+                .isPositive();
         Checkpoints.check(FileSystem.real(), checkpoint);
 
         assertThat(filesInUse()).isEmpty();

@@ -121,9 +121,9 @@ final class StoreSteps {
     static List<Change> scan(MvccStore store, long from) {
         List<Change> changes = new ArrayList<>();
         store.changes().scan(from, store.publishedRevision(), change -> {
- change.load();
- return changes.add(change);
-});
+            change.load();
+            return changes.add(change);
+        });
         return changes;
     }
 

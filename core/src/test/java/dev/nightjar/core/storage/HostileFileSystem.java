@@ -4,10 +4,9 @@
  */
 package dev.nightjar.core.storage;
 
-import java.lang.foreign.Arena;
-
 import java.io.FileNotFoundException;
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.FileAlreadyExistsException;

@@ -62,13 +62,16 @@ final class Inode {
     }
 
     /** The beginning of the file as it is, and will be: what has never been written must not be looked at. */
-    @SuppressWarnings("restricted") // ties the view to the arena, like a real mapping
- MemorySegment view(long bytes, Arena arena) {
+    // The view is tied to the arena like a real mapping, and the cleanup action keeps its memory allocated.
+    @SuppressWarnings({"restricted", "ReachabilityFenceUsage"})
+    MemorySegment view(long bytes, Arena arena) {
         if (written.nextClearBit(0) < bytes) {
             throw new AssertionError("a map of what has not been written");
         }
         MemorySegment mapped = content;
- return mapped.asSlice(0, bytes).asReadOnly().reinterpret(arena, _ -> java.lang.ref.Reference.reachabilityFence(mapped));
+        return mapped.asSlice(0, bytes)
+                .asReadOnly()
+                .reinterpret(arena, _ -> java.lang.ref.Reference.reachabilityFence(mapped));
     }
 
     byte[] bytes() {

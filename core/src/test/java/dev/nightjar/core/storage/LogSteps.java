@@ -39,16 +39,16 @@ final class LogSteps {
     static List<String> all(RecordStore log) {
         List<String> found = new ArrayList<>();
         try (RecordStore.Snapshot snapshot = log.snapshot()) {
- snapshot.scan(0, Long.MAX_VALUE - 1, record -> found.add(text(record)));
-}
+            snapshot.scan(0, Long.MAX_VALUE - 1, record -> found.add(text(record)));
+        }
         return found;
     }
 
     static String text(RecordStore log, long place) {
         try (RecordStore.Snapshot snapshot = log.snapshot()) {
- StoredRecord record = snapshot.read(place);
- return record == null ? "gone" : text(record);
-}
+            StoredRecord record = snapshot.read(place);
+            return record == null ? "gone" : text(record);
+        }
     }
 
     static String text(StoredRecord record) {

@@ -4,8 +4,6 @@
  */
 package dev.nightjar.core.storage;
 
-
-
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.lang.foreign.MemorySegment;
@@ -36,16 +34,16 @@ public final class MemoryRecordStore implements RecordStore {
     @Override
     public Snapshot snapshot() {
         return new Snapshot() {
- @Override
- public void retain() {}
+            @Override
+            public void retain() {}
 
- @Override
- public boolean holdsDeletedFiles() {
- return false;
-}
+            @Override
+            public boolean holdsDeletedFiles() {
+                return false;
+            }
 
- @Override
- public void close() {}
+            @Override
+            public void close() {}
 
             @Override
             public StoredRecord read(long place) {
@@ -69,12 +67,12 @@ public final class MemoryRecordStore implements RecordStore {
     }
 
     @Override
- public long removedBytes() {
- return 0;
-}
+    public long removedBytes() {
+        return 0;
+    }
 
-@Override
- public void discard() {}
+    @Override
+    public void discard() {}
 
     @Override
     public long release(long place) {

@@ -127,8 +127,8 @@ class SegmentLogTest {
             long syncs = files.syncs();
             assertThat(files.content(sealed).length).isGreaterThanOrEqualTo(2048);
             background.forEach(Runnable::run);
- assertThat(files.syncs()).isGreaterThan(syncs);
- assertThat(all(log)).hasSize(revision - 2);
+            assertThat(files.syncs()).isGreaterThan(syncs);
+            assertThat(all(log)).hasSize(revision - 2);
         }
     }
 
@@ -278,7 +278,7 @@ class SegmentLogTest {
             append(log, revision++, "key", "value");
         }
         files.failSyncs(1);
- background.forEach(Runnable::run);
+        background.forEach(Runnable::run);
         assertStopped(log);
         log.close();
     }

@@ -4,14 +4,13 @@
  */
 package dev.nightjar.core.storage;
 
-import java.lang.foreign.Arena;
-
 import static dev.nightjar.core.storage.LogSteps.all;
 import static dev.nightjar.core.storage.LogSteps.append;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -16,8 +16,8 @@ final class ListedChanges implements RevisionChanges {
     private final List<Change> changes;
     private final Before before;
     private final Runnable onClose;
-private int at;
- private boolean closed;
+    private int at;
+    private boolean closed;
 
     /** What a change replaced. */
     @FunctionalInterface
@@ -26,14 +26,14 @@ private int at;
     }
 
     ListedChanges(List<Change> changes, Before before, Runnable onClose) {
- this.onClose = onClose;
+        this.onClose = onClose;
         this.changes = changes;
         this.before = before;
     }
 
     @Override
     public @Nullable Change next() {
- assertThat(closed).as("read after close").isFalse();
+        assertThat(closed).as("read after close").isFalse();
         return at == changes.size() ? null : changes.get(at++);
     }
 
@@ -55,9 +55,9 @@ private int at;
 
     @Override
     public void close() {
- if (!closed) {
- closed = true;
- onClose.run();
-}
-}
+        if (!closed) {
+            closed = true;
+            onClose.run();
+        }
+    }
 }

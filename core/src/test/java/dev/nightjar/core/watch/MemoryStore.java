@@ -4,8 +4,6 @@
  */
 package dev.nightjar.core.watch;
 
-import java.util.concurrent.atomic.AtomicInteger;
-
 import com.google.protobuf.ByteString;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.ChangeSource;
@@ -17,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -260,8 +259,8 @@ class MemoryStore implements ChangeSource, ChangeSource.Kept {
         MemoryStore kept = new MemoryStore();
         kept.records.addAll(records);
         kept.openReaders = openReaders;
- openReaders.incrementAndGet();
-kept.published = published;
+        openReaders.incrementAndGet();
+        kept.published = published;
         kept.compacted = compacted;
         return kept;
     }

@@ -36,8 +36,8 @@ final class ModelRun {
     private ModelServer server;
     private int restarts;
 
-/** Left open by servers that have stopped, which the store unmaps when it closes. */
- private int abandonedReaders;
+    /** Left open by servers that have stopped, which the store unmaps when it closes. */
+    private int abandonedReaders;
 
     private int scanCompactions;
     private @Nullable AssertionError foundInScan;
@@ -238,9 +238,9 @@ final class ModelRun {
         clients.clear();
         before.forEach(client -> client.sink().close());
         if (random.nextBoolean()) {
- server.stop();
-}
- abandonedReaders = store.openReaders();
+            server.stop();
+        }
+        abandonedReaders = store.openReaders();
         server = new ModelServer(random, store);
         before.forEach(client -> connect(client.sink().watches().values()));
     }
@@ -259,7 +259,7 @@ final class ModelRun {
             clients.forEach(client -> client.sink().watches().values().forEach(CheckedWatch::assertResumable));
         }
         clients.forEach(client -> client.assertProgress(this::runAll));
- assertThat(store.openReaders()).as("readers that keep files mapped").isEqualTo(abandonedReaders);
+        assertThat(store.openReaders()).as("readers that keep files mapped").isEqualTo(abandonedReaders);
         clients.forEach(client -> client.sink().close());
         server.stop();
     }

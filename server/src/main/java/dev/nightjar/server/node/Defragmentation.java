@@ -96,7 +96,6 @@ final class Defragmentation {
 
     private void pack(Consumer<@Nullable Exception> done) {
         maintenance.packAll(problem -> snapshot().whenComplete((index, failure) -> {
-            
             if (failure != null) {
                 LOG.atWarn()
                         .addKeyValue("error", failure.toString())

@@ -171,7 +171,7 @@ final class DiskReserve implements AutoCloseable {
             return false;
         }
         shrinkTo(LOW_BYTES);
-        
+
         return true;
     }
 

@@ -87,7 +87,6 @@ final class FullDisk implements Runnable {
     private void giveBack(Supplier<CompletableFuture<Long>> first) {
         // The first lets go of files of the store, the second of the log's entries that the first has made needless.
         underWay = first.get().thenCompose(index -> snapshot.get()).whenComplete((index, failure) -> {
-            
             if (failure != null) {
                 LOG.atWarn().addKeyValue("error", failure.toString()).log("failed to save snapshot on a full disk");
             }

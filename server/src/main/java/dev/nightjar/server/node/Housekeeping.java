@@ -68,7 +68,7 @@ final class Housekeeping {
                 .start(parts.threads.maintenance());
         new SnapshotRenewal(parts.maintenance::isPacking, store::sizeBytes, snapshot::take)
                 .start(parts.threads.maintenance());
-        
+
         watchDisk();
         watchHeap();
         long timeoutNanos = parts.settings.requestTimeout().toNanos();

@@ -73,7 +73,7 @@ final class KeyWatch implements WatchSink {
     public void events(long watchId, long headerRevision, EventBatch batch, boolean fragment) {
         for (int i = 0; i < batch.size(); i++) {
             Change change = batch.change(i);
- change.load(); // the listener runs after this call
+            change.load(); // the listener runs after this call
             tell(() -> listener.changed(this, change));
         }
     }

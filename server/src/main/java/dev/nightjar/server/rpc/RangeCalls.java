@@ -79,10 +79,10 @@ final class RangeCalls {
 
     private @Nullable Runnable readOne(UnaryCall call, RangeQuery query) {
         return node.store().range(query, result -> encodeOne(call, query, result));
-}
+    }
 
- private @Nullable Runnable encodeOne(UnaryCall call, RangeQuery query, RangeResult result) {
- if (KvReplies.maxRangeBytes(result, query.keysOnly()) > LongReplies.WHOLE_BYTES) {
+    private @Nullable Runnable encodeOne(UnaryCall call, RangeQuery query, RangeResult result) {
+        if (KvReplies.maxRangeBytes(result, query.keysOnly()) > LongReplies.WHOLE_BYTES) {
             return null;
         }
         long revision = headerRevision(query, result.revision());

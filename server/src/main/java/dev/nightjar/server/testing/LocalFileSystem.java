@@ -4,10 +4,9 @@
  */
 package dev.nightjar.server.testing;
 
-import java.lang.foreign.Arena;
-
 import dev.nightjar.core.storage.FileSystem;
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
