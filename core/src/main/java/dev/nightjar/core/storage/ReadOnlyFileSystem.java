@@ -5,6 +5,7 @@
 package dev.nightjar.core.storage;
 
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -89,8 +90,8 @@ final class ReadOnlyFileSystem implements FileSystem {
         }
 
         @Override
-        public MemorySegment map(long bytes) throws IOException {
-            return file.map(bytes);
+        public MemorySegment map(long bytes, Arena arena) throws IOException {
+            return file.map(bytes, arena);
         }
 
         @Override

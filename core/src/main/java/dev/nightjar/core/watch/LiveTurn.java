@@ -200,7 +200,10 @@ final class LiveTurn {
     private void abandon() {
         inside = false;
         changes = 0;
-        chunk = null;
+        if (chunk != null) {
+            chunk.close();
+            chunk = null;
+        }
         found.clear();
     }
 
@@ -316,6 +319,7 @@ final class LiveTurn {
     /** What was fetched is matched in the next steps. */
     private void arrived(HistoryChunk fetched) {
         fetching = false;
+        chunk = fetched;
         Throwable failure = fetched.failure();
         if (fetched.from() != cursor + 1 || fetched.isGone()) {
             abandon();
@@ -323,8 +327,6 @@ final class LiveTurn {
             abandon();
             shard.states().failSynced(failure);
             leap(shard.source().publishedRevision());
-        } else {
-            chunk = fetched;
         }
     }
 

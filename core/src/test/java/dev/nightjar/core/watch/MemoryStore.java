@@ -15,13 +15,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A store in memory with its whole history; any thread. Hostile on request: history that is compacted is really gone,
  * a scan may stop short, and reading may fail.
  */
-class MemoryStore implements ChangeSource {
+class MemoryStore implements ChangeSource, ChangeSource.Kept {
     /** One operation of a transaction; a null value deletes. */
     record Op(String key, @Nullable String value) {}
 
@@ -41,6 +42,9 @@ class MemoryStore implements ChangeSource {
     private int scannedChanges;
     private int keyScans;
     private int lookups;
+
+    /** Kept histories and readers of revisions that have not been closed; shared with the kept histories. */
+    private AtomicInteger openReaders = new AtomicInteger();
 
     @Override
     public long publishedRevision() {
@@ -254,6 +258,8 @@ class MemoryStore implements ChangeSource {
     public synchronized MemoryStore kept() {
         MemoryStore kept = new MemoryStore();
         kept.records.addAll(records);
+        kept.openReaders = openReaders;
+        openReaders.incrementAndGet();
         kept.published = published;
         kept.compacted = compacted;
         return kept;
@@ -276,7 +282,19 @@ class MemoryStore implements ChangeSource {
                 before.put(change.previousPlace(), previous);
             }
         }
-        return new ListedChanges(changes, change -> before.get(change.previousPlace()));
+        openReaders.incrementAndGet();
+        return new ListedChanges(changes, change -> before.get(change.previousPlace()), openReaders::decrementAndGet);
+    }
+
+    /** Only called on a kept history. */
+    @Override
+    public void close() {
+        compacted = Long.MAX_VALUE;
+        openReaders.decrementAndGet();
+    }
+
+    int openReaders() {
+        return openReaders.get();
     }
 
     /** Bytes of a text in which {@code \xNN} stands for one byte. */
