@@ -73,12 +73,12 @@ final class DataFileLifetimeTest {
     @TempDir
     Path directory;
 
-    private Nightjar server;
+    private NightjarServer server;
     private ManagedChannel channel;
 
     @BeforeEach
     void start() throws Exception {
-        server = Nightjar.start(ServerConfig.of(Map.of(
+        server = NightjarServer.start(ServerConfig.of(Map.of(
                 "data-dir", directory.resolve("data").toString(),
                 "listen-peer-urls", "http://127.0.0.1:0",
                 "listen-client-urls", "http://127.0.0.1:0",
