@@ -72,8 +72,8 @@
          -Dnightjar.excludedTags=none -Dtest=… -->
     <nightjar.excludedTags>figures,etcdctl</nightjar.excludedTags>
 
-    <errorprone.args>-XepDisableWarningsInGeneratedCode -Xep:ArrayRecordComponent:OFF -Xep:MissingSummary:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</errorprone.args>
-    <nightjar.test.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -Dcom.google.protobuf.use_unsafe_pre22_gencode=true</nightjar.test.args>
+    <errorprone.args>-XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:ArrayRecordComponent:OFF -Xep:MissingSummary:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</errorprone.args>
+    <nightjar.test.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</nightjar.test.args>
   </properties>
 
   <dependencyManagement>
@@ -354,6 +354,21 @@
                 <excludes>
                   <!-- A transport that is not on the class path: each start would look for it. Ours stands in the same place. -->
                   <exclude>META-INF/services/com.alipay.sofa.jraft.rpc.RaftRpcFactory</exclude>
+                  <!-- The consensus module has replacements for these classes. -->
+                  <exclude>com/alipay/sofa/jraft/NodeManager.class</exclude>
+                  <exclude>com/alipay/sofa/jraft/rpc/ProtobufMsgFactory.class</exclude>
+                  <exclude>com/alipay/sofa/jraft/rpc/RpcUtils.class</exclude>
+                  <exclude>com/alipay/sofa/jraft/util/NamedThreadFactory*</exclude>
+                  <exclude>com/alipay/sofa/jraft/util/SignalHelper*</exclude>
+                  <exclude>com/alipay/sofa/jraft/util/SystemPropertyUtil*</exclude>
+                  <exclude>com/alipay/sofa/jraft/util/ThreadPoolsFactory*</exclude>
+                  <!-- It generates these again. -->
+                  <exclude>com/alipay/sofa/jraft/**/*Outter*</exclude>
+                  <exclude>com/alipay/sofa/jraft/rpc/CliRequests*</exclude>
+                  <exclude>com/alipay/sofa/jraft/rpc/RpcRequests*</exclude>
+                  <!-- Only the originals need these. -->
+                  <exclude>META-INF/services/com.alipay.sofa.jraft.util.JRaftSignalHandler</exclude>
+                  <exclude>raft.desc</exclude>
                 </excludes>
               </filter>
             </filters>

@@ -49,11 +49,11 @@
         </exclusion>
       </exclusions>
     </dependency>
-    <!-- Newer than the one that the engine asks for. -->
+    <!-- Newer than the one that JRaft asks for, which needs sun.misc.Unsafe. -->
     <dependency>
       <groupId>com.lmax</groupId>
       <artifactId>disruptor</artifactId>
-      <version>3.4.4</version>
+      <version>4.0.0</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
@@ -70,4 +70,34 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <!-- JRaft's message classes come from a protoc that protobuf warns about (CVE-2022-3171). These replace them. -->
+        <groupId>io.github.ascopes</groupId>
+        <artifactId>protobuf-maven-plugin</artifactId>
+        <configuration>
+          <protoc>${protobuf.version}</protoc>
+          <ignoreProjectDependencies>true</ignoreProjectDependencies>
+          <embedSourcesInClassOutputs>false</embedSourcesInClassOutputs>
+          <dependencyResolutionDepth>DIRECT</dependencyResolutionDepth>
+          <sourceDependencies>
+            <sourceDependency>
+              <groupId>com.alipay.sofa</groupId>
+              <artifactId>jraft-core</artifactId>
+              <version>${jraft.version}</version>
+            </sourceDependency>
+          </sourceDependencies>
+        </configuration>
+        <executions>
+          <execution>
+            <goals>
+              <goal>generate</goal>
+            </goals>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
 </project>

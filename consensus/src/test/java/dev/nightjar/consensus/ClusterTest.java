@@ -310,7 +310,10 @@ class ClusterTest {
                 cluster.changes.awaitAny(Duration.ofMillis(5));
             }
             for (Map.Entry<Path, Path> file : aside.entrySet()) {
-                Files.move(file.getValue(), file.getKey());
+                // An older snapshot may have been kept only for an offer that was under way.
+                if (Files.isDirectory(file.getKey().getParent())) {
+                    Files.move(file.getValue(), file.getKey());
+                }
             }
             cluster.awaitAgreement(60);
             assertThat(cluster.machine(lagging).snapshotsLoaded()).isPositive();

@@ -14,15 +14,13 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
 import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.TaskRunner;
 import dev.nightjar.consensus.Transport.Lane;
 import dev.nightjar.consensus.log.LogRecord;
 import dev.nightjar.consensus.log.SegmentedLog;
 import java.io.IOException;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -52,7 +50,7 @@ final class EarlyElection {
     private final StateMachineDriver driver;
     private final MembersView members;
     private final RequestReceiver receiver;
-    private final Executor executor;
+    private final TaskRunner executor;
     private final int timeoutMillis;
     private final int heartbeatMillis;
     private volatile @Nullable SegmentedLog log;
@@ -63,7 +61,7 @@ final class EarlyElection {
             StateMachineDriver driver,
             MembersView members,
             RequestReceiver receiver,
-            Executor executor,
+            TaskRunner executor,
             ConsensusConfig.Timing timing) {
         this.node = node;
         this.driver = driver;
@@ -113,8 +111,7 @@ final class EarlyElection {
     }
 
     private void later(int millis, Runnable task) {
-        CompletableFuture.delayedExecutor(millis, TimeUnit.MILLISECONDS, executor)
-                .execute(task);
+        executor.executeAfter(millis, task);
     }
 
     /** @param candidates the voters but for a leader that has ended */

@@ -38,17 +38,6 @@ final class EngineSettings {
 
     private EngineSettings() {}
 
-    /**
-     * Lets the engine begin with buffers into which a piece of a snapshot fits. By default they grow by 1 KiB, and all
-     * that was there is copied each time. Nor is it to keep those of its messages for later: each thread would have 256
-     * of up to 4 MiB. Has to be called before any class of the engine is used.
-     */
-    static void configureBuffers() {
-        var _ = System.getProperties().putIfAbsent("jraft.max_collector_size_per_thread", "0");
-        var _ = System.getProperties()
-                .putIfAbsent("jraft.byte_buf.size", String.valueOf(RequestReceiver.MAX_CHUNK_BYTES));
-    }
-
     static MemberOptions of(ConsensusConfig config, Transport transport, CommitNews commitNews, Executor executor) {
         int electionMillis = Math.toIntExact(config.timing().election().toMillis());
         MemberOptions options = new MemberOptions(config, transport, commitNews);

@@ -4,32 +4,51 @@
  */
 package dev.nightjar.consensus.jraft;
 
-import com.alipay.sofa.jraft.util.ThreadPoolsFactory;
+import dev.nightjar.consensus.TaskRunner;
+import dev.nightjar.consensus.ThreadTracker;
 import java.util.ArrayDeque;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.ThreadFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the engine runs what must not run inside its locks, such as the sending of new entries. It insists on a thread
- * pool; this one has no threads, it borrows them. Any thread.
+ * Routes the tasks and threads that JRaft requests through static methods to the member that they belong to, so that
+ * they end with it. The member is identified by its group id or, where JRaft passes none, by the calling scope. Public
+ * only for the replaced JRaft classes. Thread-safe.
  */
-final class EngineTasks extends ThreadPoolExecutor {
+public final class EngineTasks {
     /** What is left to do by a thread that is inside {@link #runWithTasks}. */
     private static final ThreadLocal<@Nullable ArrayDeque<Runnable>> LEFT = new ThreadLocal<>();
 
-    private final Executor threads;
+    private static final Map<String, Executor> GROUPS = new ConcurrentHashMap<>();
 
-    private EngineTasks(Executor threads) {
-        super(0, 1, 1, TimeUnit.SECONDS, new LinkedBlockingQueue<>());
-        this.threads = threads;
+    /** Bound while a node is initialized and while its timers fire. */
+    static final ScopedValue<Owner> OWNER = ScopedValue.newInstance();
+
+    /** For the rare task that has no known member. */
+    private static final Executor NEW_THREAD =
+            task -> Thread.ofPlatform().daemon().name("nightjar-raft-callback").start(task);
+
+    /** The threads of one member. */
+    record Owner(ThreadTracker threads, TaskRunner tasks) {}
+
+    private EngineTasks() {}
+
+    static void register(String group, Executor executor) {
+        GROUPS.put(group, executor);
     }
 
-    /** Gives the engine threads for the tasks of a group. */
-    static void serve(String group, Executor threads) {
-        ThreadPoolsFactory.registerThreadPool(group, new EngineTasks(threads));
+    static void unregister(String group) {
+        GROUPS.remove(group);
+    }
+
+    /** Returns a factory of threads for the member that is being initialized, if there is one. */
+    public static ThreadFactory threadFactory(String prefix) {
+        return (OWNER.isBound() ? OWNER.get().threads() : new ThreadTracker()).factory(prefix);
     }
 
     /** Runs a short step of the engine, and after it, on the same thread, the tasks that it has left. */
@@ -50,13 +69,25 @@ final class EngineTasks extends ThreadPoolExecutor {
         }
     }
 
-    @Override
-    public void execute(Runnable task) {
+    /** Runs a task outside of JRaft's locks: after the current {@link #runWithTasks step}, or on another thread. */
+    public static Future<?> submit(String group, Runnable task) {
         ArrayDeque<Runnable> left = LEFT.get();
-        if (left == null) {
-            threads.execute(task);
-        } else {
-            left.add(task);
-        }
+        return left == null ? fork(group, task) : submit(left::add, task);
+    }
+
+    /** Runs a task on another thread. */
+    public static Future<?> fork(String group, Runnable task) {
+        return submit(GROUPS.getOrDefault(group, NEW_THREAD), task);
+    }
+
+    /** The same for a task without a group id. */
+    public static Future<?> fork(Runnable task) {
+        return submit(OWNER.isBound() ? OWNER.get().tasks() : NEW_THREAD, task);
+    }
+
+    private static Future<?> submit(Executor executor, Runnable task) {
+        FutureTask<Boolean> future = new FutureTask<>(task, true);
+        executor.execute(future);
+        return future;
     }
 }

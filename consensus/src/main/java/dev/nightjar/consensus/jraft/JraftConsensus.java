@@ -4,14 +4,14 @@
  */
 package dev.nightjar.consensus.jraft;
 
-import com.alipay.sofa.jraft.NodeManager;
+import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.core.State;
 import com.alipay.sofa.jraft.entity.EnumOutter.ErrorType;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
-import com.alipay.sofa.jraft.rpc.ProtobufMsgFactory;
+import com.alipay.sofa.jraft.rpc.RpcRequests;
 import dev.nightjar.consensus.Activity;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
@@ -24,6 +24,8 @@ import dev.nightjar.consensus.Membership;
 import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.ProposalFailure;
 import dev.nightjar.consensus.StateMachine;
+import dev.nightjar.consensus.TaskRunner;
+import dev.nightjar.consensus.ThreadTracker;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.consensus.log.SegmentedLog;
@@ -35,7 +37,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.jspecify.annotations.Nullable;
@@ -46,15 +47,11 @@ import org.slf4j.LoggerFactory;
 public final class JraftConsensus implements Consensus {
     private static final Logger LOG = LoggerFactory.getLogger(JraftConsensus.class);
 
-    /** The engine keeps its members in a table of the process, by group: each of ours gets a group of its own there. */
+    /** Each member of the process gets its own group id, by which {@link EngineTasks} finds its threads. */
     private static final AtomicLong GROUPS = new AtomicLong();
 
     /** How long {@link #close} waits for the last proposals to be told that they failed. */
     private static final Duration CLOSE_LIMIT = Duration.ofSeconds(10);
-
-    static {
-        EngineSettings.configureBuffers();
-    }
 
     private final ConsensusConfig config;
     private final Transport transport;
@@ -73,8 +70,9 @@ public final class JraftConsensus implements Consensus {
     private final Eligibility eligibility;
 
     /** Short tasks that may wait for the engine's locks; never rejects one. */
-    private final Executor executor =
-            task -> Thread.ofVirtual().name("consensus-task").start(task);
+    private final TaskRunner executor;
+
+    private final ThreadTracker threads;
 
     /** Read-held while a proposal enters the engine, so that none enters after {@link #close} has begun. */
     private final ReentrantReadWriteLock gate = new ReentrantReadWriteLock();
@@ -90,7 +88,10 @@ public final class JraftConsensus implements Consensus {
     /** Engine's callbacks only. */
     private boolean led;
 
-    private JraftConsensus(ConsensusConfig config, StateMachine stateMachine, Transport transport) {
+    private JraftConsensus(
+            ConsensusConfig config, StateMachine stateMachine, Transport transport, ThreadTracker threads) {
+        this.threads = threads;
+        this.executor = new TaskRunner(threads, "nightjar-raft");
         this.config = config;
         this.transport = transport;
         this.driver = new StateMachineDriver(stateMachine, config.self(), ownLog, this::appliedStatus);
@@ -107,9 +108,6 @@ public final class JraftConsensus implements Consensus {
                 ConsensusConfig.Limits.MAX_URGENT_PROPOSALS_IN_FLIGHT,
                 config.limits().proposalBytesInFlight());
         PeerId self = PeerIds.peerOf(config.self());
-        // The table of addresses only grows by one entry for each member id of the process.
-        NodeManager.getInstance().addAddress(self.getEndpoint());
-        EngineSignals.loadNode();
         this.node = new FairVoter("nightjar-" + GROUPS.incrementAndGet(), self, executor);
         this.members = new MembersView(node, self, executor);
         Duration limit = config.timing().election().plus(config.timing().election());
@@ -121,9 +119,10 @@ public final class JraftConsensus implements Consensus {
                 node, members, executor, () -> driver.role().leader(), this::lackWhenVoting, this::isStopped);
     }
 
-    /** Loads the engine's messages, for which it reads descriptions of them. */
+    /** Loads JRaft's message classes and its node. */
     public static void load() {
-        ProtobufMsgFactory.load();
+        var _ = RpcRequests.getDescriptor();
+        var _ = NodeImpl.TIMER_FACTORY;
     }
 
     /** See {@link dev.nightjar.consensus.ConsensusEngine#readLog}. */
@@ -186,7 +185,7 @@ public final class JraftConsensus implements Consensus {
 
     private static Consensus start(OpeningLog log, StateMachine stateMachine, Transport transport, LogFiles voteFiles)
             throws IOException {
-        JraftConsensus consensus = new JraftConsensus(log.config(), stateMachine, transport);
+        JraftConsensus consensus = new JraftConsensus(log.config(), stateMachine, transport, log.threads());
         boolean started = false;
         try {
             consensus.open(log, voteFiles, stateMachine);
@@ -228,6 +227,7 @@ public final class JraftConsensus implements Consensus {
         activities = List.of(storage.activity(), vote.activity(), driver.activity());
         options.setSendFilter(eligibility::maySend);
         receiver.setFilter(eligibility::mayReceive);
+        options.setClosed(executor::isClosed);
         options.setFsm(driver);
         driver.connect(this::roleChanged, members::refreshSoon, commitNews::committed, this::stop);
         transport.start(receiver);
@@ -246,7 +246,8 @@ public final class JraftConsensus implements Consensus {
 
     private boolean initialize(MemberOptions options) throws IOException {
         try {
-            boolean running = node.init(options);
+            boolean running = ScopedValue.where(EngineTasks.OWNER, new EngineTasks.Owner(threads, executor))
+                    .call(() -> node.init(options));
             initialized = true;
             return running;
         } catch (RuntimeException e) {
@@ -337,7 +338,7 @@ public final class JraftConsensus implements Consensus {
 
     @Override
     public CompletableFuture<Long> readBarrier(Duration limit) {
-        return isStopped() ? stoppedFuture() : EngineTimers.within(limit, barriers.next());
+        return isStopped() ? stoppedFuture() : executor.orTimeout(barriers.next(), limit);
     }
 
     @Override
@@ -408,6 +409,7 @@ public final class JraftConsensus implements Consensus {
         }
         receiver.close();
         earlyElection.close();
+        boolean interrupted = Thread.interrupted(); // it would keep JRaft from stopping its threads
         try {
             // A leader tells the best follower to take over, so the transport goes last.
             node.shutdown();
@@ -418,10 +420,16 @@ public final class JraftConsensus implements Consensus {
                 LOG.warn("proposals were left without an answer");
             }
         } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
+            interrupted = true;
         } finally {
             transport.close();
             closeLog();
+            executor.close();
+            threads.join();
+            EngineTasks.unregister(node.getGroupId());
+            if (interrupted) {
+                Thread.currentThread().interrupt();
+            }
         }
     }
 

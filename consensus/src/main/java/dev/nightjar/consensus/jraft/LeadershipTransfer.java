@@ -9,21 +9,20 @@ import com.alipay.sofa.jraft.core.NodeImpl;
 import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.TaskRunner;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /** Hands leadership over, one transfer at a time. Any thread; {@link #roleChanged} comes on the apply thread. */
 final class LeadershipTransfer {
     private final NodeImpl node;
-    private final Executor executor;
+    private final TaskRunner executor;
     private final Duration limit;
     private final AtomicReference<@Nullable Attempt> current = new AtomicReference<>();
 
-    LeadershipTransfer(NodeImpl node, Executor executor, Duration limit) {
+    LeadershipTransfer(NodeImpl node, TaskRunner executor, Duration limit) {
         this.node = node;
         this.executor = executor;
         this.limit = limit;
@@ -41,8 +40,7 @@ final class LeadershipTransfer {
         }
         var _ = attempt.done.whenComplete((_, _) -> current.compareAndSet(attempt, null));
         executor.execute(() -> begin(attempt));
-        return attempt.done
-                .orTimeout(limit.toMillis(), TimeUnit.MILLISECONDS)
+        return executor.orTimeout(attempt.done, limit)
                 .exceptionallyCompose(failure -> CompletableFuture.failedFuture(
                         failure instanceof ConsensusException
                                 ? failure

@@ -9,6 +9,7 @@ import com.google.protobuf.Message;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.Transport;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 
@@ -23,6 +24,7 @@ final class MemberOptions extends NodeOptions {
     private final LogObserver observer;
     private final LongSupplier nanoClock;
     private Predicate<Message> sendFilter = _ -> true;
+    private BooleanSupplier closed = () -> false;
     private final SendWindow sendWindow;
 
     MemberOptions(ConsensusConfig config, Transport transport, CommitNews commitNews) {
@@ -43,6 +45,15 @@ final class MemberOptions extends NodeOptions {
 
     Predicate<Message> sendFilter() {
         return sendFilter;
+    }
+
+    /** Sets how to tell that the member's threads are gone; responses are dropped from then on. */
+    void setClosed(BooleanSupplier closed) {
+        this.closed = closed;
+    }
+
+    BooleanSupplier closed() {
+        return closed;
     }
 
     LongSupplier nanoClock() {

@@ -9,10 +9,8 @@ import com.alipay.sofa.jraft.entity.LogEntry;
 import com.alipay.sofa.jraft.entity.PeerId;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Members;
+import dev.nightjar.consensus.TaskRunner;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,7 +27,7 @@ final class MembersView {
 
     private final FairVoter node;
     private final PeerId self;
-    private final Executor executor;
+    private final TaskRunner executor;
 
     private final NeededVoters needed = new NeededVoters();
 
@@ -41,7 +39,7 @@ final class MembersView {
     private volatile boolean voter;
     private volatile Members members = new Members(List.of(), List.of());
 
-    MembersView(FairVoter node, PeerId self, Executor executor) {
+    MembersView(FairVoter node, PeerId self, TaskRunner executor) {
         this.node = node;
         this.self = self;
         this.executor = executor;
@@ -110,8 +108,7 @@ final class MembersView {
     /** Looks at the configuration again, soon and a while later: the engine is about to replace it by a snapshot's. */
     void refreshSoon() {
         refresh();
-        CompletableFuture.delayedExecutor(SNAPSHOT_MILLIS, TimeUnit.MILLISECONDS, executor)
-                .execute(this::read);
+        executor.executeAfter(SNAPSHOT_MILLIS, this::read);
     }
 
     private long lastApplied() {

@@ -16,10 +16,9 @@ import dev.nightjar.consensus.Members;
 import dev.nightjar.consensus.Membership;
 import dev.nightjar.consensus.MembershipException;
 import dev.nightjar.consensus.MembershipFailure;
+import dev.nightjar.consensus.TaskRunner;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
@@ -40,7 +39,7 @@ final class MembershipChanges implements Membership {
 
     private final QuickNode node;
     private final MembersView members;
-    private final Executor executor;
+    private final TaskRunner executor;
     private final Supplier<@Nullable MemberId> leader;
     private final IntSupplier lackWhenVoting;
     private final BooleanSupplier stopped;
@@ -48,7 +47,7 @@ final class MembershipChanges implements Membership {
     MembershipChanges(
             QuickNode node,
             MembersView members,
-            Executor executor,
+            TaskRunner executor,
             Supplier<@Nullable MemberId> leader,
             IntSupplier lackWhenVoting,
             BooleanSupplier stopped) {
@@ -111,18 +110,17 @@ final class MembershipChanges implements Membership {
      * voter answers an append, and may begin to look after the last answer: with nobody writing it would wait for ever.
      */
     private void nudge(CompletableFuture<Void> change) {
-        CompletableFuture.delayedExecutor(NUDGE_MILLIS, TimeUnit.MILLISECONDS, executor)
-                .execute(() -> {
-                    if (change.isDone() || stopped.getAsBoolean()) {
-                        return;
-                    }
-                    try {
-                        node.propose(new Task(LogEntry.EMPTY_DATA, _ -> {}));
-                    } catch (RuntimeException e) {
-                        LOG.debug("the engine is busy enough without a nudge", e);
-                    }
-                    nudge(change);
-                });
+        executor.executeAfter(NUDGE_MILLIS, () -> {
+            if (change.isDone() || stopped.getAsBoolean()) {
+                return;
+            }
+            try {
+                node.propose(new Task(LogEntry.EMPTY_DATA, _ -> {}));
+            } catch (RuntimeException e) {
+                LOG.debug("the engine is busy enough without a nudge", e);
+            }
+            nudge(change);
+        });
     }
 
     @Override

@@ -6,6 +6,7 @@ package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.entity.LogEntry;
 import dev.nightjar.consensus.ConsensusConfig;
+import dev.nightjar.consensus.ThreadTracker;
 import dev.nightjar.consensus.log.HeldFiles;
 import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.consensus.log.LogOptions;
@@ -30,6 +31,7 @@ public final class OpeningLog implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(OpeningLog.class);
 
     private final ConsensusConfig config;
+    private final ThreadTracker threads = new ThreadTracker();
     private final CompletableFuture<Void> allowed = new CompletableFuture<>();
 
     /** Completes when the helper waits for {@link #allowed}. */
@@ -85,8 +87,13 @@ public final class OpeningLog implements AutoCloseable {
         }
     }
 
-    static void runHelper(Runnable task) {
-        Thread.ofPlatform().daemon().name("consensus-log-helper").start(task);
+    /** The member's threads, which the caller of {@link #finish} has to join. */
+    ThreadTracker threads() {
+        return threads;
+    }
+
+    private void runHelper(Runnable task) {
+        threads.start("nightjar-log-helper", task);
     }
 
     private Opened open(LogFiles files) throws IOException {
@@ -98,7 +105,7 @@ public final class OpeningLog implements AutoCloseable {
                         config.fsync(),
                         config.instruments().ticker(),
                         config.instruments().logObserver(),
-                        OpeningLog::runHelper),
+                        this::runHelper),
                 entry -> configurations.add(LogStorageAdapter.toEntry(entry)));
         return new Opened(log, configurations);
     }
@@ -161,5 +168,6 @@ public final class OpeningLog implements AutoCloseable {
                 LOG.warn("could not close the consensus log", e);
             }
         }
+        threads.join();
     }
 }

@@ -28,6 +28,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +42,7 @@ import org.slf4j.LoggerFactory;
 final class PeerRpcClient implements RpcClient {
     private static final Logger LOG = LoggerFactory.getLogger(PeerRpcClient.class);
 
+    private volatile BooleanSupplier closed = () -> false;
     private volatile Transport transport = Transport.none();
     private volatile Predicate<Message> sendFilter = _ -> true;
     private volatile LogEnds logEnds = new LogEnds();
@@ -58,6 +60,7 @@ final class PeerRpcClient implements RpcClient {
         MemberOptions own = (MemberOptions) options;
         transport = own.transport();
         sendFilter = own.sendFilter();
+        closed = own.closed();
         logEnds = own.logEnds();
         commitNews = own.commitNews();
         heartbeats = own.heartbeats();
@@ -162,6 +165,9 @@ final class PeerRpcClient implements RpcClient {
 
         /** Takes the answer to the engine; on this thread if that is soon done. */
         void arrived(@Nullable ByteBuffer bytes, @Nullable Throwable failure) {
+            if (closed.getAsBoolean()) {
+                return; // a late response must not start a thread again
+            }
             Executor executor = Objects.requireNonNull(callback.executor());
             if (bytes == null) {
                 later(executor, () -> finish(null, failure));

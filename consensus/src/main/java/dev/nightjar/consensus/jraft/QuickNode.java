@@ -37,10 +37,6 @@ class QuickNode extends NodeImpl {
 
     private static final Logger LOG = LoggerFactory.getLogger(QuickNode.class);
 
-    /**
-     * Not as a {@code Method}: where that is called by native code, a virtual thread that waits for the engine's lock
-     * keeps its processor from others, such as the one that has the lock.
-     */
     private static final MethodHandle APPEND;
 
     private static final Constructor<?> PROPOSAL;
@@ -75,7 +71,7 @@ class QuickNode extends NodeImpl {
         proposals = new SerialExecutor(
                 executor,
                 ConsensusConfig.Limits.MAX_PROPOSALS_IN_FLIGHT + ConsensusConfig.Limits.MAX_URGENT_PROPOSALS_IN_FLIGHT);
-        EngineTasks.serve(group, executor);
+        EngineTasks.register(group, executor);
     }
 
     /**

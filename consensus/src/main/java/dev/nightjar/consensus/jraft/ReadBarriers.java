@@ -11,10 +11,9 @@ import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.option.ReadOnlyOption;
 import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.TaskRunner;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -39,7 +38,7 @@ final class ReadBarriers {
     private final NodeImpl node;
     private final StateMachineDriver driver;
     private final MembersView members;
-    private final Executor executor;
+    private final TaskRunner executor;
     private final BooleanSupplier stopped;
     private final Duration limit;
 
@@ -52,7 +51,7 @@ final class ReadBarriers {
             NodeImpl node,
             StateMachineDriver driver,
             MembersView members,
-            Executor executor,
+            TaskRunner executor,
             BooleanSupplier stopped,
             Duration limit) {
         this.node = node;
@@ -95,7 +94,7 @@ final class ReadBarriers {
     }
 
     private void begin(CompletableFuture<Long> round) {
-        var _ = EngineTimers.within(limit, round).whenComplete((_, _) -> ended());
+        var _ = executor.orTimeout(round, limit).whenComplete((_, _) -> ended());
         attempt(round);
     }
 
@@ -129,12 +128,11 @@ final class ReadBarriers {
         if (status.isOk()) {
             round.complete(Math.max(index, driver.appliedIndex()));
         } else if (status.getRaftError() == RaftError.EAGAIN) {
-            CompletableFuture.delayedExecutor(RETRY_MILLIS, TimeUnit.MILLISECONDS, executor)
-                    .execute(() -> {
-                        if (!round.isDone()) {
-                            attempt(round);
-                        }
-                    });
+            executor.executeAfter(RETRY_MILLIS, () -> {
+                if (!round.isDone()) {
+                    attempt(round);
+                }
+            });
         } else {
             round.completeExceptionally(
                     new ConsensusException(failureOf(status), "no read barrier: " + status.getErrorMsg()));

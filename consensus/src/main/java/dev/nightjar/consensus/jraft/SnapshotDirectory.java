@@ -72,6 +72,12 @@ final class SnapshotDirectory extends LocalSnapshotStorage {
         }
     }
 
+    /** JRaft would log a warning for every new member. */
+    @Override
+    public @Nullable SnapshotReader open() {
+        return getLastSnapshotIndex() == 0 ? null : super.open();
+    }
+
     private SnapshotWriter begin() throws IOException {
         Utils.closeQuietly(fetched.getAndSet(null));
         try {

@@ -42,7 +42,7 @@ final class SnapshotFetch extends SnapshotCopier {
     private final SnapshotDirectory snapshots;
     private final CountDownLatch canceled = new CountDownLatch(1);
     private final Thread thread =
-            Thread.ofPlatform().daemon().name("snapshot-fetch").unstarted(this::run);
+            Thread.ofPlatform().daemon().name("nightjar-snapshot-fetch").unstarted(this::run);
 
     SnapshotFetch(OfferedSnapshot offered, IncomingFiles incoming, SnapshotDirectory snapshots) {
         this.offered = offered;

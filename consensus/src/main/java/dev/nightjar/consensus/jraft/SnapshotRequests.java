@@ -9,9 +9,8 @@ import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.error.RaftError;
 import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.TaskRunner;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /** Asks the engine for snapshots of all that is committed. Any thread. */
@@ -21,10 +20,10 @@ final class SnapshotRequests {
 
     private final NodeImpl node;
     private final StateMachineDriver driver;
-    private final Executor executor;
+    private final TaskRunner executor;
     private final BooleanSupplier stopped;
 
-    SnapshotRequests(NodeImpl node, StateMachineDriver driver, Executor executor, BooleanSupplier stopped) {
+    SnapshotRequests(NodeImpl node, StateMachineDriver driver, TaskRunner executor, BooleanSupplier stopped) {
         this.node = node;
         this.driver = driver;
         this.executor = executor;
@@ -44,9 +43,8 @@ final class SnapshotRequests {
      * then. Not longer: on a full disk the state machine may be waiting for what a snapshot gives back.
      */
     private void begin(long index, int millisLeft, CompletableFuture<Long> result) {
-        if (node.getLastAppliedLogIndex() < index && millisLeft > 0 && !stopped.getAsBoolean()) {
-            CompletableFuture.delayedExecutor(1, TimeUnit.MILLISECONDS, executor)
-                    .execute(() -> begin(index, millisLeft - 1, result));
+        if (!stopped.getAsBoolean() && millisLeft > 0 && node.getLastAppliedLogIndex() < index) {
+            executor.executeAfter(1, () -> begin(index, millisLeft - 1, result));
         } else {
             try {
                 node.snapshot(status -> ended(result, status));

@@ -21,7 +21,7 @@ final class EngineTasksTest {
 
     @Test
     void what_a_step_leaves_is_done_after_it_and_all_else_on_borrowed_threads() {
-        EngineTasks.serve(GROUP, borrowed::add);
+        EngineTasks.register(GROUP, borrowed::add);
         EngineTasks.runWithTasks(() -> {
             leave("two");
             EngineTasks.runWithTasks(() -> leave("three"));

@@ -1,0 +1,32 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package com.alipay.sofa.jraft.util;
+
+import dev.nightjar.consensus.jraft.EngineTasks;
+import java.util.Locale;
+import java.util.concurrent.ThreadFactory;
+import org.jspecify.annotations.NullMarked;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Creates daemon threads that their member joins when it is closed. JRaft does not wait for its threads to exit. */
+@NullMarked
+public final class NamedThreadFactory implements ThreadFactory {
+    private static final Logger LOG = LoggerFactory.getLogger(NamedThreadFactory.class);
+
+    private final ThreadFactory delegate;
+
+    public NamedThreadFactory(String prefix, boolean daemon) {
+        String name = prefix.endsWith("-") ? prefix.substring(0, prefix.length() - 1) : prefix;
+        delegate = EngineTasks.threadFactory("nightjar-" + name.toLowerCase(Locale.ROOT));
+    }
+
+    @Override
+    public Thread newThread(Runnable task) {
+        Thread thread = delegate.newThread(task);
+        thread.setUncaughtExceptionHandler((failed, e) -> LOG.error("uncaught exception in {}", failed.getName(), e));
+        return thread;
+    }
+}

@@ -1,0 +1,46 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package com.alipay.sofa.jraft.util;
+
+import java.util.Map;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Fixed values for the settings that the original reads from system properties. An embedded server must not set those,
+ * and any that are set are meant for the host's own copy of JRaft.
+ */
+@NullMarked
+public final class SystemPropertyUtil {
+    private static final Map<String, Integer> SETTINGS = Map.of(
+            // Fits a snapshot chunk. The default buffer grows by 1 KiB at a time and is copied each time.
+            "jraft.byte_buf.size",
+            896 << 10,
+            // No thread-local caches: each thread would keep up to 256 buffers of up to 4 MiB.
+            "jraft.recyclers.maxCapacityPerThread",
+            0);
+
+    private SystemPropertyUtil() {}
+
+    public static @Nullable String get(String key) {
+        return null;
+    }
+
+    public static String get(String key, String defaultValue) {
+        return defaultValue;
+    }
+
+    public static boolean getBoolean(String key, boolean defaultValue) {
+        return defaultValue;
+    }
+
+    public static int getInt(String key, int defaultValue) {
+        return SETTINGS.getOrDefault(key, defaultValue);
+    }
+
+    public static long getLong(String key, long defaultValue) {
+        return defaultValue;
+    }
+}

@@ -1,0 +1,37 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package com.alipay.sofa.jraft.util;
+
+import com.alipay.sofa.jraft.Closure;
+import com.alipay.sofa.jraft.Status;
+import com.alipay.sofa.jraft.closure.InternalClosure;
+import com.alipay.sofa.jraft.rpc.RpcUtils;
+import dev.nightjar.consensus.jraft.EngineTasks;
+import java.util.concurrent.Future;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
+/** Runs tasks on the threads of their member. The original has static pools, and cannot unregister a group. */
+@NullMarked
+public final class ThreadPoolsFactory {
+    private ThreadPoolsFactory() {}
+
+    public static Future<?> runInThread(String groupId, Runnable task) {
+        return EngineTasks.submit(groupId, task);
+    }
+
+    public static @Nullable Future<?> runClosureInThread(String groupId, @Nullable Closure done) {
+        return runClosureInThread(groupId, done, Status.OK());
+    }
+
+    public static @Nullable Future<?> runClosureInThread(String groupId, @Nullable Closure done, Status status) {
+        if (done == null) {
+            return null;
+        }
+        Runnable task = RpcUtils.toTask(done, status);
+        // Internal closures may wait for the disk, so an event loop must not run them.
+        return done instanceof InternalClosure ? EngineTasks.fork(groupId, task) : EngineTasks.submit(groupId, task);
+    }
+}

@@ -1,0 +1,121 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.consensus;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs tasks that may block, now or after a delay. It replaces virtual threads and the delays and timeouts of {@link
+ * CompletableFuture}, whose scheduler threads belong to the JVM and would outlive an embedded server. Thread-safe.
+ *
+ * <p>A task never waits for another one, so callers must limit how many they submit. No task is lost, because a future
+ * may depend on it: delays end early on {@link #close}, and later tasks get a thread each.
+ */
+public final class TaskRunner implements Executor, AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(TaskRunner.class);
+
+    private static final long KEEP_ALIVE_SECONDS = 10;
+
+    private final ThreadPoolExecutor workers;
+    private final ScheduledThreadPoolExecutor timer;
+    private volatile boolean closed;
+
+    /** @param name prefix of the thread names */
+    public TaskRunner(ThreadTracker threads, String name) {
+        workers = new ThreadPoolExecutor(
+                0,
+                Integer.MAX_VALUE,
+                KEEP_ALIVE_SECONDS,
+                TimeUnit.SECONDS,
+                new SynchronousQueue<>(),
+                threads.factory(name + "-worker"),
+                (task, _) -> threads.start(name + "-worker", task));
+        timer = new ScheduledThreadPoolExecutor(1, threads.factory(name + "-timer"));
+        timer.setRemoveOnCancelPolicy(true);
+    }
+
+    @Override
+    public void execute(Runnable task) {
+        workers.execute(() -> {
+            try {
+                task.run();
+            } catch (RuntimeException e) {
+                LOG.error("a background task failed", e);
+            }
+        });
+    }
+
+    /** Runs a task after a delay, or at once if this is closed. */
+    public void executeAfter(long millis, Runnable task) {
+        try {
+            var _ = schedule(task, millis, TimeUnit.MILLISECONDS);
+        } catch (RejectedExecutionException e) {
+            execute(task);
+        }
+    }
+
+    /**
+     * Runs a task after a delay unless it is cancelled.
+     *
+     * @throws RejectedExecutionException if this is closed
+     */
+    public ScheduledFuture<?> schedule(Runnable task, long delay, TimeUnit unit) {
+        return scheduleOnTimer(() -> execute(task), unit.toNanos(delay));
+    }
+
+    /** Like {@link CompletableFuture#orTimeout}. Returns {@code future}. */
+    public <T> CompletableFuture<T> orTimeout(CompletableFuture<T> future, Duration timeout) {
+        if (!future.isDone()) {
+            Runnable expire = () -> future.completeExceptionally(new TimeoutException());
+            try {
+                // Thousands of timeouts may expire at once, so they do not get a worker each.
+                Future<?> scheduled = scheduleOnTimer(expire, timeout.toNanos());
+                var _ = future.whenComplete((_, _) -> scheduled.cancel(false));
+            } catch (RejectedExecutionException e) {
+                expire.run();
+            }
+        }
+        return future;
+    }
+
+    private synchronized ScheduledFuture<?> scheduleOnTimer(Runnable task, long delayNanos) {
+        if (closed) {
+            throw new RejectedExecutionException("closed");
+        }
+        return timer.schedule(task, delayNanos, TimeUnit.NANOSECONDS);
+    }
+
+    public boolean isClosed() {
+        return closed;
+    }
+
+    /** Ends all delays and lets the threads exit once they are idle. Does not wait; see {@link ThreadTracker#join}. */
+    @Override
+    public void close() {
+        synchronized (this) {
+            closed = true;
+        }
+        for (Runnable delayed : List.copyOf(timer.getQueue())) {
+            if (timer.remove(delayed)) {
+                delayed.run();
+            }
+        }
+        timer.shutdown();
+        workers.shutdown();
+    }
+}

@@ -1,0 +1,74 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.consensus;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Creates daemon threads and waits for them to exit. A terminated executor is not enough for an embedded server, because
+ * its threads are still alive for a moment. Thread-safe.
+ */
+public final class ThreadTracker {
+    private static final Logger LOG = LoggerFactory.getLogger(ThreadTracker.class);
+
+    /** Only a thread that is stuck in a system call, such as a name lookup, takes this long. */
+    private static final Duration JOIN_TIMEOUT = Duration.ofSeconds(10);
+
+    /** Guarded by this. */
+    private final List<Thread> threads = new ArrayList<>();
+
+    /** Returns a factory of threads named {@code prefix-1}, {@code prefix-2} and so on. */
+    public ThreadFactory factory(String prefix) {
+        AtomicInteger number = new AtomicInteger();
+        return task -> newThread(prefix + "-" + number.incrementAndGet(), task);
+    }
+
+    /** Runs a task on a new thread. */
+    public void start(String name, Runnable task) {
+        newThread(name, task).start();
+    }
+
+    private synchronized Thread newThread(String name, Runnable task) {
+        threads.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
+        Thread thread = new Thread(task, name);
+        thread.setDaemon(true);
+        threads.add(thread);
+        return thread;
+    }
+
+    /** Waits until all threads but the current one have exited, including those started meanwhile. Uninterruptible. */
+    public void join() {
+        boolean interrupted = false;
+        for (Thread thread = nextAlive(); thread != null; thread = nextAlive()) {
+            try {
+                if (!thread.join(JOIN_TIMEOUT)) {
+                    LOG.atWarn().addKeyValue("thread", thread.getName()).log("a thread did not stop in time");
+                    break;
+                }
+            } catch (InterruptedException e) {
+                interrupted = true;
+            }
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private synchronized @Nullable Thread nextAlive() {
+        for (Thread thread : threads) {
+            if (thread.isAlive() && thread != Thread.currentThread()) {
+                return thread;
+            }
+        }
+        return null;
+    }
+}
