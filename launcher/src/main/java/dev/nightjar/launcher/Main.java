@@ -4,6 +4,8 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.launcher.log.LogMarkers;
+import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.config.CommandLine;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
@@ -11,11 +13,9 @@ import dev.nightjar.server.config.ServerConfig.LogFormat;
 import dev.nightjar.server.config.StartRequest;
 import dev.nightjar.server.config.Usage;
 import dev.nightjar.server.config.Version;
-import dev.nightjar.launcher.log.LogMarkers;
-import dev.nightjar.launcher.log.Logging;
-import dev.nightjar.wire.HostNames;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.security.Security;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -58,7 +58,9 @@ public final class Main {
     }
 
     public static void main(String[] arguments) throws InterruptedException {
-        HostNames.disableJvmCache();
+        // The JVM's DNS cache (30 s, and 10 s for failures) is too slow for a member that restarts with a new address.
+        Security.setProperty("networkaddress.cache.ttl", "0");
+        Security.setProperty("networkaddress.cache.negative.ttl", "0");
         Main program = new Main(new NightjarLauncher(), System.out, System.err);
         Logging.takePrintedLines();
         int code = program.run(List.of(arguments), System.getenv());

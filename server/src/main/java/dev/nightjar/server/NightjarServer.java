@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server;
 
-import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.config.ConfigException;
@@ -100,10 +99,7 @@ public final class NightjarServer implements AutoCloseable {
      * else to do before it starts one. It need not.
      */
     public static void prepare() {
-        Thread.ofPlatform().daemon().name("nightjar-prepare").start(() -> {
-            EventLoops.load();
-            ConsensusEngine.load();
-        });
+        Lifecycle.preload();
     }
 
     /**
@@ -112,7 +108,7 @@ public final class NightjarServer implements AutoCloseable {
      * @throws StartFailure if it cannot; nothing runs then
      */
     public static NightjarServer start(ServerConfig config) throws StartFailure {
-        return start(config, new Metrics());
+        return Lifecycle.start(() -> open(config, new Metrics(), Surroundings.REAL));
     }
 
     /**
@@ -129,7 +125,13 @@ public final class NightjarServer implements AutoCloseable {
      *
      * @throws StartFailure if it cannot; nothing runs then
      */
-    public static NightjarServer start(ServerConfig config, Metrics metrics, Surroundings surroundings) throws StartFailure {
+    public static NightjarServer start(ServerConfig config, Metrics metrics, Surroundings surroundings)
+            throws StartFailure {
+        return Lifecycle.start(() -> open(config, metrics, surroundings));
+    }
+
+    private static NightjarServer open(ServerConfig config, Metrics metrics, Surroundings surroundings)
+            throws StartFailure {
         HttpPort.check(config);
         ListenAddresses.requireFree(config);
         Tokens tokens = tokens(config);
@@ -194,16 +196,9 @@ public final class NightjarServer implements AutoCloseable {
             undo.clear();
             return new NightjarServer(config, loops, node, new Ports(clients, metricsPort, calls, traces, peers));
         } finally {
-            runUninterrupted(undo);
-        }
-    }
-
-    /** A pending interrupt would keep the steps from waiting for their threads, so it is restored afterwards. */
-    private static void runUninterrupted(Deque<Runnable> steps) {
-        boolean interrupted = Thread.interrupted();
-        steps.forEach(Runnable::run);
-        if (interrupted) {
-            Thread.currentThread().interrupt();
+            if (!undo.isEmpty()) {
+                Lifecycle.stop(() -> undo.forEach(Runnable::run));
+            }
         }
     }
 
@@ -382,12 +377,14 @@ public final class NightjarServer implements AutoCloseable {
             return;
         }
         try {
-            node.stopWaiting();
-            leaveClients.run();
-            ports.metrics().shutdown(Duration.ZERO).join();
-            ports.traces().close();
-            leaveMembers.run();
-            closeRest();
+            Lifecycle.stop(() -> {
+                node.stopWaiting();
+                leaveClients.run();
+                ports.metrics().shutdown(Duration.ZERO).join();
+                ports.traces().close();
+                leaveMembers.run();
+                closeRest();
+            });
         } finally {
             closed.complete(null);
         }

@@ -51,8 +51,7 @@ final class PeerPort implements AutoCloseable {
                 addresses,
                 loops,
                 config.peer().links().silence(),
-                // A lookup would block the carrier of a virtual thread, and Raft's timers run on those.
-                task -> Thread.ofPlatform().daemon().name("nightjar-lookup").start(task),
+                loops::runBlocking,
                 new CallersTls(config),
                 new PeerMetrics(metrics, identity.memberId(), addresses));
     }

@@ -23,7 +23,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -32,8 +31,6 @@ import org.jspecify.annotations.Nullable;
  * the executor, as ten thousand watchers take a while.
  */
 final class WatcherListing implements WatcherSource {
-    /** Whoever asked has given up by then. */
-    private static final long PATIENCE_SECONDS = 30;
 
     private final IntFunction<CompletableFuture<WatchSurvey>> surveyor;
     private final Executor executor;
@@ -46,9 +43,7 @@ final class WatcherListing implements WatcherSource {
     @Override
     public CompletableFuture<String> watchers(int most) {
         try {
-            return surveyor.apply(most)
-                    .orTimeout(PATIENCE_SECONDS, TimeUnit.SECONDS)
-                    .thenApplyAsync(survey -> text(survey, most), executor);
+            return surveyor.apply(most).thenApplyAsync(survey -> text(survey, most), executor);
         } catch (RejectedExecutionException e) {
             return CompletableFuture.failedFuture(e);
         }

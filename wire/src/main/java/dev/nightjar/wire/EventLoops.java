@@ -6,6 +6,7 @@ package dev.nightjar.wire;
 
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.DefaultChannelId;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
@@ -31,6 +32,7 @@ import java.net.StandardSocketOptions;
 import java.net.UnixDomainSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -41,14 +43,18 @@ public final class EventLoops implements AutoCloseable {
     /** Longest wait for the loops to end what they are doing; nothing on a loop may block, so it is never used up. */
     private static final long CLOSE_SECONDS = 5;
 
+    /** A name lookup cannot be interrupted, and is not worth a long wait. */
+    private static final long HELPER_CLOSE_SECONDS = 1;
+
     private final MultiThreadIoEventLoopGroup group;
     private final List<EventLoop> all;
     private final boolean epoll;
+    private final List<Thread> threads = new CopyOnWriteArrayList<>();
+    private final List<Thread> helpers = new CopyOnWriteArrayList<>();
 
     private EventLoops(int loops, boolean epoll) {
         this.epoll = epoll;
-        group = new MultiThreadIoEventLoopGroup(
-                loops, loopThreads(), epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
+        group = new LoopGroup(loops, loopThreads(), epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
         List<EventLoop> members = new ArrayList<>();
         for (EventExecutor member : group) {
             members.add((EventLoop) member);
@@ -58,16 +64,21 @@ public final class EventLoops implements AutoCloseable {
 
     /** Loads what {@link #create} needs, which takes a while: for a thread beside the one that will make the loops. */
     public static void load() {
-        Epoll.isAvailable();
+        boolean _ = canUseEpoll();
+        var _ = DefaultChannelId.newInstance(); // the first one reads the network interfaces
+    }
+
+    private static boolean canUseEpoll() {
+        return NativeAccess.isEnabled() && Epoll.isAvailable();
     }
 
     /**
-     * Makes loops, on epoll if its native part loads, else on NIO.
+     * Makes loops, on epoll if native access is enabled and its library loads, else on NIO.
      *
      * @param loops number of threads, at least one
      */
     public static EventLoops create(int loops) {
-        return new EventLoops(loops, Epoll.isAvailable());
+        return new EventLoops(loops, canUseEpoll());
     }
 
     /** Makes loops on NIO, as {@link #create} does where epoll is missing. */
@@ -78,6 +89,14 @@ public final class EventLoops implements AutoCloseable {
     /** Every loop, in a fixed order. */
     public List<EventLoop> all() {
         return all;
+    }
+
+    /** Runs a task that a loop must not wait for, such as a name lookup, on a new thread that {@link #close} awaits. */
+    public void runBlocking(Runnable task) {
+        helpers.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
+        Thread thread = Thread.ofPlatform().daemon().name("nightjar-lookup").unstarted(task);
+        helpers.add(thread);
+        thread.start();
     }
 
     EventLoopGroup group() {
@@ -119,20 +138,39 @@ public final class EventLoops implements AutoCloseable {
     /** Closes every connection of the loops hard and ends their threads; waits for that unless called on a loop. */
     @Override
     public void close() {
-        var ended = group.shutdownGracefully(0, CLOSE_SECONDS, TimeUnit.SECONDS);
+        var _ = group.shutdownGracefully(0, CLOSE_SECONDS, TimeUnit.SECONDS);
         for (EventLoop loop : all) {
             if (loop.inEventLoop()) {
                 return;
             }
         }
-        ended.awaitUninterruptibly(CLOSE_SECONDS, TimeUnit.SECONDS);
+        join(threads, CLOSE_SECONDS);
+        join(helpers, HELPER_CLOSE_SECONDS);
     }
 
-    private static ThreadFactory loopThreads() {
+    private static void join(List<Thread> threads, long seconds) {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
+        boolean interrupted = false;
+        for (Thread thread : threads) {
+            while (thread.isAlive() && deadline - System.nanoTime() > 0) {
+                try {
+                    TimeUnit.NANOSECONDS.timedJoin(thread, deadline - System.nanoTime());
+                } catch (InterruptedException e) {
+                    interrupted = true;
+                }
+            }
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private ThreadFactory loopThreads() {
         var next = new AtomicInteger();
         return task -> {
             var thread = new FastThreadLocalThread(task, "nightjar-loop-" + next.getAndIncrement());
             thread.setDaemon(true);
+            threads.add(thread);
             return thread;
         };
     }

@@ -46,7 +46,7 @@ final class Lookups {
 
     private List<InetAddress> lookUp(String host) throws UnknownHostException {
         try {
-            return HostNames.resolve(host);
+            return List.of(InetAddress.getAllByName(host));
         } finally {
             pending.remove(host);
         }

@@ -76,8 +76,7 @@ record RunningMembers(ServerConfig.Peer peer) {
         SslContext tls = ServerUrl.firstSecure(urls) == null ? null : tls();
         EventLoops loops = EventLoops.create(1);
         try {
-            PageClient client = new PageClient(
-                    loops, task -> Thread.ofVirtual().name("nightjar-lookup").start(task), MOST_BYTES);
+            PageClient client = new PageClient(loops, loops::runBlocking, MOST_BYTES);
             for (ServerUrl url : urls) {
                 Cluster found = ask(client, url, url.scheme().secure() ? tls : null, limit);
                 if (found != null) {

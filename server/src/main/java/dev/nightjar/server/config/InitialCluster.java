@@ -6,10 +6,10 @@ package dev.nightjar.server.config;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.wire.HostNames;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -162,7 +162,7 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
         /** Asks the system. */
         HostResolver SYSTEM = host -> {
             try {
-                return HostNames.resolve(host).stream()
+                return Arrays.stream(InetAddress.getAllByName(host))
                         .map(InetAddress::getHostAddress)
                         .collect(Collectors.toSet());
             } catch (UnknownHostException e) {

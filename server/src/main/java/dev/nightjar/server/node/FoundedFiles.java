@@ -42,7 +42,8 @@ record FoundedFiles(Path root, Path wal, MemberId self, List<Member> members) {
      * @param raiseBy see {@link StoreRestore#writeHistory}
      */
     RestoredMember.Restored write(@Nullable StoreRestore backup, long raiseBy) throws IOException {
-        try (ExecutorService syncs = Executors.newSingleThreadExecutor()) {
+        try (ExecutorService syncs = Executors.newSingleThreadExecutor(
+                Thread.ofPlatform().daemon().name("nightjar-restore").factory())) {
             SegmentLog.Options options = new SegmentLog.Options(
                     FileSystem.real(),
                     root.resolve(DataDirectory.STORE),

@@ -7,11 +7,11 @@ package dev.nightjar.server.node;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.TaskRunner;
 import dev.nightjar.core.apply.Result;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
@@ -25,13 +25,15 @@ final class FreshSnapshot {
 
     private final Consensus consensus;
     private final Executor ticker;
+    private final TaskRunner tasks;
     private final Consumer<PendingWrite> submit;
 
     /**
      * @param ticker where entries are submitted from
      * @param submit puts one into the log
      */
-    FreshSnapshot(Consensus consensus, Executor ticker, Consumer<PendingWrite> submit) {
+    FreshSnapshot(Consensus consensus, Executor ticker, TaskRunner tasks, Consumer<PendingWrite> submit) {
+        this.tasks = tasks;
         this.consensus = consensus;
         this.ticker = ticker;
         this.submit = submit;
@@ -55,7 +57,7 @@ final class FreshSnapshot {
             if (triesLeft == 1 || !isAnotherUnderWay(failure)) {
                 return CompletableFuture.failedFuture(failure);
             }
-            Executor later = CompletableFuture.delayedExecutor(PAUSE_MILLIS, TimeUnit.MILLISECONDS, ticker);
+            Executor later = task -> tasks.executeAfter(PAUSE_MILLIS, task);
             return CompletableFuture.runAsync(() -> {}, later).thenCompose(_ -> take(triesLeft - 1));
         });
     }

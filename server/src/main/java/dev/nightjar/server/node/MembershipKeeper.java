@@ -26,6 +26,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -39,7 +40,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Changes the Raft configuration while this member leads, one change at a time on a virtual thread. Thread-safe.
+ * Changes the Raft configuration while this member leads, one change at a time on its own thread. Thread-safe.
  *
  * <p>A removal or promotion changes the Raft configuration first and the registry second, so the registry shows only
  * what has happened. An added member is in the registry first, because it cannot start otherwise; it enters the
@@ -70,13 +71,7 @@ final class MembershipKeeper {
     private final Predicate<MemberId> connected;
     private final Function<MemberChange, CompletableFuture<Result>> log;
     private final Duration electionTimeout;
-    private final Executor worker = new ThreadPoolExecutor(
-            0,
-            1,
-            0,
-            TimeUnit.SECONDS,
-            new ArrayBlockingQueue<>(MAX_QUEUED_CHANGES),
-            task -> Thread.ofVirtual().name("nightjar-membership").unstarted(task));
+    private final Executor worker;
     private final AtomicBoolean repairing = new AtomicBoolean();
     private volatile long nextRepairNanos = System.nanoTime();
 
@@ -93,7 +88,10 @@ final class MembershipKeeper {
             MemberRegistry registry,
             Predicate<MemberId> connected,
             Function<MemberChange, CompletableFuture<Result>> log,
+            ThreadFactory threads,
             Duration electionTimeout) {
+        this.worker = new ThreadPoolExecutor(
+                0, 1, 0, TimeUnit.SECONDS, new ArrayBlockingQueue<>(MAX_QUEUED_CHANGES), threads);
         this.self = self;
         this.consensus = consensus;
         this.membership = consensus.membership();

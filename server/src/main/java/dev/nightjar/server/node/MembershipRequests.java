@@ -11,6 +11,7 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.TaskRunner;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.MemberChange;
@@ -32,7 +33,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Carries out clients' membership changes, each on a virtual thread. Removals and promotions go to the leader's {@link
+ * Carries out clients' membership changes, each on its own thread. Removals and promotions go to the leader's {@link
  * MembershipKeeper}, again if the leader changes; additions and updates change only the registry. Before a change is
  * acknowledged, the reachable members apply it. Thread-safe.
  */
@@ -48,6 +49,7 @@ final class MembershipRequests {
     private final PeerNetwork network;
     private final PeerQueries queries;
     private final Function<MemberChange, CompletableFuture<Result>> log;
+    private final TaskRunner tasks;
     private final MembershipKeeper keeper;
     private final Duration electionTimeout;
     private final Duration timeout;
@@ -61,7 +63,9 @@ final class MembershipRequests {
             PeerNetwork network,
             PeerQueries queries,
             Consumer<PendingWrite> writes,
+            NodeThreads threads,
             NodeSettings settings) {
+        this.tasks = threads.tasks();
         this.self = self;
         this.consensus = consensus;
         this.registry = registry;
@@ -74,7 +78,14 @@ final class MembershipRequests {
             writes.accept(PendingWrite.of(CommandType.MEMBER_CHANGE, change.encode(), Runnable::run, result::complete));
             return result;
         };
-        this.keeper = new MembershipKeeper(self, consensus, registry, this::isConnected, log, electionTimeout);
+        this.keeper = new MembershipKeeper(
+                self,
+                consensus,
+                registry,
+                this::isConnected,
+                log,
+                threads.named("nightjar-membership"),
+                electionTimeout);
     }
 
     /** Starts to serve the requests of other members. */
@@ -107,12 +118,7 @@ final class MembershipRequests {
         if (!capacity.tryAcquire()) {
             return CompletableFuture.completedFuture(new Result.Failed(ApiError.TOO_MANY_REQUESTS));
         }
-        return CompletableFuture.supplyAsync(
-                        () -> run(change),
-                        task -> Thread.ofVirtual()
-                                .name("nightjar-member-change")
-                                .start(task))
-                .whenComplete((_, _) -> capacity.release());
+        return CompletableFuture.supplyAsync(() -> run(change), tasks).whenComplete((_, _) -> capacity.release());
     }
 
     private Result run(MemberChange change) {
@@ -167,8 +173,8 @@ final class MembershipRequests {
                 : queries.ask(leader, PeerQueries.Topic.VOTER_CHANGE, change.encode(), timeout)
                         .handle((bytes, failure) -> bytes == null ? failed(failure) : VoterChange.decodeResult(bytes));
         while (!response.isDone() && !closed && System.nanoTime() - deadline < 0 && !isReplaced(leader)) {
-            var _ = response.copy()
-                    .completeOnTimeout(UNKNOWN_OUTCOME, RETRY_MILLIS, TimeUnit.MILLISECONDS)
+            var _ = tasks.orTimeout(response.copy(), Duration.ofMillis(RETRY_MILLIS))
+                    .exceptionally(_ -> UNKNOWN_OUTCOME)
                     .join();
         }
         return response.getNow(UNKNOWN_OUTCOME);
@@ -194,8 +200,8 @@ final class MembershipRequests {
                 .filter(member -> !member.getName().isEmpty())
                 .map(member -> applied(new MemberId(member.getID())))
                 .toArray(CompletableFuture<?>[]::new);
-        CompletableFuture.allOf(barriers)
-                .completeOnTimeout(null, electionTimeout.toMillis(), TimeUnit.MILLISECONDS)
+        var _ = tasks.orTimeout(CompletableFuture.allOf(barriers), electionTimeout)
+                .handle((_, _) -> true)
                 .join();
     }
 

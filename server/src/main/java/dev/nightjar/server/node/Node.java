@@ -47,6 +47,8 @@ import org.jspecify.annotations.Nullable;
  * state.
  */
 public final class Node implements AutoCloseable {
+    private static final Duration SURVEY_TIMEOUT = Duration.ofSeconds(30);
+
     private final NodeParts parts;
     private volatile boolean closing;
 
@@ -290,7 +292,7 @@ public final class Node implements AutoCloseable {
 
     /** Looks at the watchers of all loops; any thread. See {@link WatchableStore#survey}. */
     public CompletableFuture<WatchSurvey> surveyWatches(int most) {
-        return parts.watches.survey(most);
+        return parts.threads.tasks().orTimeout(parts.watches.survey(most), SURVEY_TIMEOUT);
     }
 
     /** Watchers that a connection may have. */

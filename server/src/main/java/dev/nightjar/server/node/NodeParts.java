@@ -90,7 +90,7 @@ final class NodeParts {
                 registries.members(),
                 () -> events.leadership().leader() != null,
                 events::failed);
-        Consensus timestamping = new TimestampingConsensus(consensus, registries.lessor());
+        Consensus timestamping = new TimestampingConsensus(consensus, registries.lessor(), threads.tasks());
         this.router = new ProposalRouter(own, timestamping, network, System::nanoTime, settings.requestTimeout());
         network.serve(PeerLane.WRITES, router::forwarded);
         network.serve(PeerLane.URGENT, router::forwardedUrgent);
@@ -98,10 +98,16 @@ final class NodeParts {
         this.leaderProposals = new LeaderProposals(timestamping, this::rejectsQueued);
         this.leaseKeeper =
                 new LeaseKeeper(registries.lessor(), System::nanoTime, leaderProposals::propose, threads.ticker());
-        this.readBarrier = new ReadBarrier(consensus, stopped::isDone, settings.requestTimeout());
+        this.readBarrier = new ReadBarrier(consensus, threads.tasks(), stopped::isDone, settings.requestTimeout());
         this.queries = new PeerQueries(network);
         this.renewals = new RenewalRouter(
-                registries.lessor(), consensus::status, leaderProposals, queries, batcher::submit, election);
+                registries.lessor(),
+                consensus::status,
+                leaderProposals,
+                queries,
+                batcher::submit,
+                threads.tasks(),
+                election);
         queries.serve(PeerQueries.Topic.RENEWALS, renewals::handle);
         this.watchdog = new Watchdog(self, consensus, queries, files.reserve()::isFull, election);
         queries.serve(
@@ -110,7 +116,7 @@ final class NodeParts {
         this.spaceAlarm = new SpaceAlarm(
                 self, registries.alarms(), readBarrier, batcher::submit, store::sizeBytes, settings.quotaBytes());
         this.membership = new MembershipRequests(
-                self, consensus, registries.members(), network, queries, batcher::submit, settings);
+                self, consensus, registries.members(), network, queries, batcher::submit, threads, settings);
         this.quota = new StoreQuota(
                 settings.quotaBytes(), store::sizeBytes, files.reserve(), watchdog::isClusterOutOfSpace, spaceAlarm);
     }
@@ -131,6 +137,6 @@ final class NodeParts {
     }
 
     FreshSnapshot freshSnapshot() {
-        return new FreshSnapshot(consensus, threads.ticker(), batcher::submit);
+        return new FreshSnapshot(consensus, threads.ticker(), threads.tasks(), batcher::submit);
     }
 }

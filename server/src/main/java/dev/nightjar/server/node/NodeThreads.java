@@ -4,16 +4,17 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.consensus.TaskRunner;
+import dev.nightjar.consensus.ThreadTracker;
 import java.util.List;
-import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,6 +45,8 @@ final class NodeThreads implements AutoCloseable {
 
     private static final long STOP_SECONDS = 10;
 
+    private final ThreadTracker tracker = new ThreadTracker();
+    private final TaskRunner tasks = new TaskRunner(tracker, "nightjar-node");
     private final ExecutorService readers;
     private final ExecutorService history;
     private final ExecutorService scrapes;
@@ -101,6 +104,11 @@ final class NodeThreads implements AutoCloseable {
         return maintenance;
     }
 
+    /** Timeouts and blocking tasks, which must not wait for a ticker that a hung disk has blocked. */
+    TaskRunner tasks() {
+        return tasks;
+    }
+
     /** Timers; their tasks are short. */
     ScheduledExecutorService ticker() {
         return ticker;
@@ -133,31 +141,27 @@ final class NodeThreads implements AutoCloseable {
         executor.scheduleWithFixedDelay(lasting, millis, millis, TimeUnit.MILLISECONDS);
     }
 
-    private static ExecutorService bounded(int threads, int queued, String name) {
+    private ExecutorService bounded(int threads, int queued, String name) {
         return new ThreadPoolExecutor(
                 threads,
                 threads,
                 0,
                 TimeUnit.SECONDS,
-                new ArrayBlockingQueue<>(queued),
+                new LinkedBlockingQueue<>(queued),
                 named(name),
                 new ThreadPoolExecutor.AbortPolicy());
     }
 
     /** What is due later is not waited for in {@link #close}. */
-    private static ScheduledExecutorService timed(String name) {
+    private ScheduledExecutorService timed(String name) {
         ScheduledThreadPoolExecutor executor = new ScheduledThreadPoolExecutor(1, named(name));
         executor.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
         return executor;
     }
 
-    private static ThreadFactory named(String name) {
-        AtomicInteger number = new AtomicInteger();
-        return task -> {
-            Thread thread = new Thread(task, name + "-" + number.incrementAndGet());
-            thread.setDaemon(true);
-            return thread;
-        };
+    /** Creates threads that {@link #close} waits for. */
+    ThreadFactory named(String name) {
+        return tracker.factory(name);
     }
 
     /** Stops all threads; what is running ends first. */
@@ -168,6 +172,7 @@ final class NodeThreads implements AutoCloseable {
         for (ExecutorService executor : all) {
             executor.shutdown();
         }
+        tasks.close();
         try {
             for (ExecutorService executor : all) {
                 if (!executor.awaitTermination(STOP_SECONDS, TimeUnit.SECONDS)) {
@@ -177,5 +182,6 @@ final class NodeThreads implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+        tracker.join();
     }
 }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.consensus.ThreadTracker;
 import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.consensus.log.StateFile;
 import dev.nightjar.server.node.PeerHello.Run;
@@ -38,11 +39,12 @@ final class PeerLedger implements AutoCloseable {
     private static final int MAX_TERMS = 32;
 
     private final StateFile file;
+    private final ThreadTracker threads = new ThreadTracker();
     private final long incarnation;
     private final Object writeLock = new Object();
 
     /** Guarded by {@link #writeLock}. */
-    private boolean closed;
+    private volatile boolean closed;
 
     // The remaining fields are guarded by this.
     private final List<Long> runIds = new ArrayList<>();
@@ -153,13 +155,10 @@ final class PeerLedger implements AutoCloseable {
 
     /** Completes when the current state has been written, or the write has failed. */
     CompletableFuture<Void> saveAsync() {
-        // On a frozen disk a virtual thread would block its carrier, which JRaft's timers need.
-        return CompletableFuture.runAsync(
-                this::save,
-                task -> Thread.ofPlatform()
-                        .daemon()
-                        .name("nightjar-peer-ledger")
-                        .start(task));
+        if (closed) {
+            return CompletableFuture.completedFuture(null);
+        }
+        return CompletableFuture.runAsync(this::save, task -> threads.start("nightjar-peer-ledger", task));
     }
 
     private boolean save() {
@@ -207,5 +206,6 @@ final class PeerLedger implements AutoCloseable {
         synchronized (writeLock) {
             closed = true;
         }
+        threads.join();
     }
 }

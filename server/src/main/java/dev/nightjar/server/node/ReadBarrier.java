@@ -7,13 +7,13 @@ package dev.nightjar.server.node;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.TaskRunner;
 import dev.nightjar.core.ApiError;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -30,6 +30,7 @@ import org.jspecify.annotations.Nullable;
  */
 record ReadBarrier(
         Consensus consensus,
+        TaskRunner tasks,
         BooleanSupplier stopped,
         Duration timeout,
         LongAdder late,
@@ -41,9 +42,9 @@ record ReadBarrier(
     /** Allows as many waiting reads as the request budget allows open calls. */
     private static final int HEAP_BYTES_PER_READ = 8 << 10;
 
-    ReadBarrier(Consensus consensus, BooleanSupplier stopped, Duration timeout) {
+    ReadBarrier(Consensus consensus, TaskRunner tasks, BooleanSupplier stopped, Duration timeout) {
         int maxReads = Math.clamp(Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_READ, 1, Integer.MAX_VALUE);
-        this(consensus, stopped, timeout, new LongAdder(), new LongAdder(), new Semaphore(maxReads));
+        this(consensus, tasks, stopped, timeout, new LongAdder(), new LongAdder(), new Semaphore(maxReads));
     }
 
     /** Calls back, on the loop, as {@link Node#afterReadBarrier} promises. */
@@ -79,8 +80,7 @@ record ReadBarrier(
                 loop.execute(() -> then.accept(ApiError.TIMEOUT));
             } else {
                 repeated.increment();
-                CompletableFuture.delayedExecutor(PAUSE_MILLIS, TimeUnit.MILLISECONDS, loop)
-                        .execute(() -> await(loop, then, endNanos));
+                tasks.executeAfter(PAUSE_MILLIS, () -> loop.execute(() -> await(loop, then, endNanos)));
             }
         });
     }

@@ -6,6 +6,7 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.TaskRunner;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.LeaseRenewals;
@@ -18,7 +19,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -41,6 +41,7 @@ final class RenewalRouter {
     private final LeaderProposals proposals;
     private final PeerQueries queries;
     private final Consumer<PendingWrite> log;
+    private final TaskRunner tasks;
     private final Duration timeout;
 
     /**
@@ -53,7 +54,9 @@ final class RenewalRouter {
             LeaderProposals proposals,
             PeerQueries queries,
             Consumer<PendingWrite> log,
+            TaskRunner tasks,
             Duration timeout) {
+        this.tasks = tasks;
         this.lessor = lessor;
         this.status = status;
         this.proposals = proposals;
@@ -86,7 +89,7 @@ final class RenewalRouter {
                 ? append(leases)
                 : queries.ask(leader, PeerQueries.Topic.RENEWALS, encode(leases), timeout)
                         .thenApply(RenewalRouter::decode);
-        var _ = ttls.orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS)
+        var _ = tasks.orTimeout(ttls, timeout)
                 .whenComplete((ttlSeconds, failure) -> loop.execute(() -> then.accept(
                         failure == null && ttlSeconds.length == leases.length
                                 ? new Result.Renewed(ttlSeconds)

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,10 +36,12 @@ final class TimestampingConsensus implements Consensus {
 
     private final Consensus delegate;
     private final Lessor lessor;
+    private final Executor executor;
     private final Queue<Runnable> queue = new ConcurrentLinkedQueue<>();
     private final AtomicInteger queued = new AtomicInteger();
 
-    TimestampingConsensus(Consensus delegate, Lessor lessor) {
+    TimestampingConsensus(Consensus delegate, Lessor lessor, Executor executor) {
+        this.executor = executor;
         this.delegate = delegate;
         this.lessor = lessor;
     }
@@ -73,8 +76,8 @@ final class TimestampingConsensus implements Consensus {
     }
 
     /** On another thread, as the delegate does it, so that the callback cannot hold up the queue. */
-    private static void refuse(Proposal proposal) {
-        Thread.startVirtualThread(() -> proposal.failed(ProposalFailure.NOT_LEADER));
+    private void refuse(Proposal proposal) {
+        executor.execute(() -> proposal.failed(ProposalFailure.NOT_LEADER));
     }
 
     @Override

@@ -65,6 +65,7 @@ final class ForeignMetrics {
 
     private static void empty(PrometheusRegistry registry, String name, String help, double start, int bounds) {
         var _ = Histogram.builder()
+                .withoutExemplars()
                 .name(name)
                 .help(help)
                 .classicOnly()

@@ -57,18 +57,29 @@ abstract class MetricFamilies {
         return new LivePeers(registry, name, help, labels);
     }
 
+    // No metric has exemplars: /metrics shows none, and their sampler starts a thread that never ends.
     final CounterDataPoint counter(String name, String help) {
-        return Counter.builder().name(name).help(help).register(registry);
+        return Counter.builder().withoutExemplars().name(name).help(help).register(registry);
     }
 
     final Counter labelled(String name, String help, String... labels) {
         this.labels.put(name, List.of(labels));
-        return Counter.builder().name(name).help(help).labelNames(labels).register(registry);
+        return Counter.builder()
+                .withoutExemplars()
+                .name(name)
+                .help(help)
+                .labelNames(labels)
+                .register(registry);
     }
 
     final Gauge gauge(String name, String help, String... labels) {
         this.labels.put(name, List.of(labels));
-        return Gauge.builder().name(name).help(help).labelNames(labels).register(registry);
+        return Gauge.builder()
+                .withoutExemplars()
+                .name(name)
+                .help(help)
+                .labelNames(labels)
+                .register(registry);
     }
 
     final DistributionDataPoint histogram(String name, String help, double start, int bounds) {
@@ -79,6 +90,7 @@ abstract class MetricFamilies {
     final Histogram labelled(String name, String help, double start, int bounds, String... labels) {
         this.labels.put(name, List.of(labels));
         return Histogram.builder()
+                .withoutExemplars()
                 .name(name)
                 .help(help)
                 .classicOnly()

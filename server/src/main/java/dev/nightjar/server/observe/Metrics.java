@@ -69,6 +69,7 @@ public final class Metrics extends MetricFamilies {
     public final CounterDataPoint learnersPromoted = counter(
             "etcd_server_learner_promote_successes", "Learners that became voters because a client asked this member.");
     public final GaugeDataPoint installingSnapshots = Gauge.builder()
+            .withoutExemplars()
             .name("etcd_server_snapshot_apply_in_progress_total")
             .help("1 while a snapshot of another member takes the place of the store, else 0.")
             .register(registry);
@@ -103,6 +104,7 @@ public final class Metrics extends MetricFamilies {
     public final DistributionDataPoint defragDuration =
             histogram("etcd_disk_backend_defrag_duration_seconds", "Time of one defragmentation.", 0.1, 13);
     public final GaugeDataPoint defragInFlight = Gauge.builder()
+            .withoutExemplars()
             .name("etcd_disk_defrag_inflight")
             .help("Defragmentations that are under way.")
             .register(registry);
@@ -220,6 +222,7 @@ public final class Metrics extends MetricFamilies {
     // Scrapes
 
     public final GaugeDataPoint scrapesInFlight = Gauge.builder()
+            .withoutExemplars()
             .name("promhttp_metric_handler_requests_in_flight")
             .help("Scrapes that are being served.")
             .register(registry);
@@ -348,6 +351,7 @@ public final class Metrics extends MetricFamilies {
         String name = "grpc_server_handling_seconds";
         labels.put(name, List.of(GrpcMetrics.LABELS));
         return Histogram.builder()
+                .withoutExemplars()
                 .name(name)
                 .help("Time from the beginning of a call to its end. Only with `--metrics=extensive`.")
                 .classicOnly()

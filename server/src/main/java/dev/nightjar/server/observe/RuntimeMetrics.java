@@ -53,6 +53,7 @@ final class RuntimeMetrics {
                 "Processors the JVM uses.",
                 () -> Runtime.getRuntime().availableProcessors());
         Gauge.builder()
+                .withoutExemplars()
                 .name("go_info")
                 .help("What the program runs on; always 1.")
                 .labelNames("version")

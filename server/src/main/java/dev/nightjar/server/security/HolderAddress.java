@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.security;
 
-import dev.nightjar.wire.HostNames;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.security.cert.X509Certificate;
@@ -54,7 +53,7 @@ final class HolderAddress {
 
     private static boolean leadsTo(String host, InetAddress address) {
         try {
-            return HostNames.resolve(host).contains(address);
+            return List.of(InetAddress.getAllByName(host)).contains(address);
         } catch (UnknownHostException e) {
             return false;
         }

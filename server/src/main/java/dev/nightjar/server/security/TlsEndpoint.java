@@ -16,6 +16,10 @@ import io.netty.handler.ssl.SslHandler;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.time.InstantSource;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,6 +32,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class TlsEndpoint implements WireTls {
     private static final Logger LOG = LoggerFactory.getLogger(TlsEndpoint.class);
+
+    private static final int MAX_HANDSHAKE_THREADS = 32;
 
     /** Whose port it is, for the log. */
     public enum Side {
@@ -59,6 +65,8 @@ public final class TlsEndpoint implements WireTls {
     private final boolean asksForNames;
 
     /** Written with this object's lock, which is held while files are read: some milliseconds. */
+    private final Executor handshakes = newHandshakeExecutor();
+
     private volatile Current current;
 
     private TlsEndpoint(TlsConfig config, Reading reading, Side side, InstantSource clock) throws TlsFilesException {
@@ -114,15 +122,21 @@ public final class TlsEndpoint implements WireTls {
     @Override
     public SslHandler handler(ByteBufAllocator alloc, SocketAddress client) {
         return asksForNames && client instanceof InetSocketAddress inet
-                ? context()
-                        .newHandler(
-                                alloc,
-                                inet.getAddress().getHostAddress(),
-                                inet.getPort(),
-                                task -> Thread.ofVirtual()
-                                        .name("nightjar-handshake")
-                                        .start(task))
+                ? context().newHandler(alloc, inet.getAddress().getHostAddress(), inet.getPort(), handshakes)
                 : context().newHandler(alloc);
+    }
+
+    /** For handshakes that look up names. Its threads exit as soon as they are idle, so it needs no shutdown. */
+    private static Executor newHandshakeExecutor() {
+        var executor = new ThreadPoolExecutor(
+                MAX_HANDSHAKE_THREADS,
+                MAX_HANDSHAKE_THREADS,
+                1,
+                TimeUnit.NANOSECONDS,
+                new LinkedBlockingQueue<>(), // one task for each pending handshake, which the port limits
+                task -> Thread.ofPlatform().daemon().name("nightjar-handshake").unstarted(task));
+        executor.allowCoreThreadTimeOut(true);
+        return executor;
     }
 
     private synchronized SslContext readAgain() {

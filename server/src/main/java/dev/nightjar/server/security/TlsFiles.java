@@ -5,6 +5,7 @@
 package dev.nightjar.server.security;
 
 import dev.nightjar.server.config.TlsConfig;
+import dev.nightjar.wire.NativeAccess;
 import dev.nightjar.wire.WireTls;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
 import io.netty.handler.ssl.ClientAuth;
@@ -160,7 +161,8 @@ final class TlsFiles {
                     .ciphers(suites(), SupportedCipherSuiteFilter.INSTANCE)
                     .sessionTimeout(SESSION_SECONDS);
             // The others' keys are not known yet, but are mostly of their authority's kind.
-            if (Stream.concat(chain.stream(), authorities.stream()).anyMatch(TlsPem::hasKeyForJavaOnly)) {
+            if (!NativeAccess.isEnabled()
+                    || Stream.concat(chain.stream(), authorities.stream()).anyMatch(TlsPem::hasKeyForJavaOnly)) {
                 builder.sslProvider(SslProvider.JDK);
             }
             trust.addTo(builder);

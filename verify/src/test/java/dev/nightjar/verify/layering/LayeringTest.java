@@ -35,7 +35,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Who may depend on whom: between the modules, on libraries, and between the packages of a module. */
 class LayeringTest {
     private static final String ROOT = "dev.nightjar.";
-    private static final List<String> MODULES = List.of("api", "wire", "consensus", "core", "server", "launcher", "testkit", "ctl");
+    private static final List<String> MODULES =
+            List.of("api", "wire", "consensus", "core", "server", "launcher", "testkit", "ctl");
 
     private static final JavaClasses ALL = new ClassFileImporter()
             .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
@@ -167,12 +168,65 @@ class LayeringTest {
                 .check(ALL);
     }
 
+    /** An embedded server must not change what it shares with its host. */
+    @Test
+    void only_programs_touch_process_wide_state() {
+        noClasses()
+                .that()
+                .resideOutsideOfPackages("dev.nightjar.launcher..", "dev.nightjar.ctl..")
+                .should()
+                .accessTargetWhere(describe("is process-wide", LayeringTest::isProcessWide))
+                .orShould()
+                .dependOnClassesThat()
+                .resideInAnyPackage("ch.qos.logback..", "sun.misc..")
+                .check(ALL);
+    }
+
+    private static boolean isProcessWide(JavaAccess<?> access) {
+        String name = access.getName();
+        return switch (access.getTargetOwner().getName()) {
+            case "java.lang.System" -> name.matches("gc|exit|set(Out|Err|In)|(set|clear)Property|[gs]etProperties");
+            case "java.lang.Runtime" -> name.matches("gc|exit|halt|addShutdownHook");
+            case "java.security.Security" -> name.matches("setProperty|addProvider|insertProviderAt");
+            case "java.lang.Thread" -> name.equals("setDefaultUncaughtExceptionHandler");
+            default -> false;
+        };
+    }
+
+    /** The JVM's schedulers would outlive an embedded server. Profiles are exempt, as Flight Recorder does too. */
+    @Test
+    void the_server_starts_no_threads_of_the_jvm() {
+        noClasses()
+                .that()
+                .resideInAnyPackage(
+                        "dev.nightjar.wire..",
+                        "dev.nightjar.consensus..",
+                        "dev.nightjar.core..",
+                        "dev.nightjar.server..")
+                .and()
+                .doNotHaveSimpleName("ProfilePages")
+                .should()
+                .accessTargetWhere(describe("needs a scheduler of the JVM", LayeringTest::needsJvmScheduler))
+                .check(ALL);
+    }
+
+    private static boolean needsJvmScheduler(JavaAccess<?> access) {
+        return access.getTargetOwner().getPackageName().startsWith("java.")
+                && access.getName()
+                        .matches("ofVirtual|startVirtualThread|newVirtualThreadPerTaskExecutor|commonPool"
+                                + "|parallel(Stream)?|delayedExecutor|orTimeout|completeOnTimeout");
+    }
+
     /** Protobuf's own parsers keep unknown fields and allocate without bound. */
     @Test
     void protobuf_is_parsed_only_by_the_bounded_parsers() {
         noClasses()
                 .that()
-                .resideInAnyPackage("dev.nightjar.core..", "dev.nightjar.server..", "dev.nightjar.launcher..", "dev.nightjar.consensus..")
+                .resideInAnyPackage(
+                        "dev.nightjar.core..",
+                        "dev.nightjar.server..",
+                        "dev.nightjar.launcher..",
+                        "dev.nightjar.consensus..")
                 .and()
                 .haveNameNotMatching(".*\\.(ProtoParser|PeerMessages)")
                 .should()

@@ -1,0 +1,110 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server;
+
+import dev.nightjar.consensus.ConsensusEngine;
+import dev.nightjar.consensus.ThreadTracker;
+import dev.nightjar.wire.EventLoops;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/**
+ * Starts and stops servers on a thread of their own while the caller waits. An interrupt of the caller then cannot cut a
+ * shutdown short, and libraries leave no thread-local values on it, which would keep the class loader alive.
+ */
+final class Lifecycle {
+    private static final AtomicBoolean PRELOADED = new AtomicBoolean();
+    private static final ThreadTracker PRELOADER = new ThreadTracker();
+
+    private Lifecycle() {}
+
+    /** Loads Netty and JRaft in the background, once. Most of the first start is class loading. */
+    static void preload() {
+        if (PRELOADED.compareAndSet(false, true)) {
+            PRELOADER.start("nightjar-preload", () -> {
+                EventLoops.load();
+                ConsensusEngine.load();
+            });
+        }
+    }
+
+    /** Starts a server. */
+    @FunctionalInterface
+    interface Starter {
+        NightjarServer start() throws StartFailure;
+    }
+
+    /** An interrupt is passed on to the starter, and remains set for the caller. */
+    static NightjarServer start(Starter starter) throws StartFailure {
+        if (Thread.currentThread().isInterrupted()) {
+            throw new StartFailure("interrupted before the start");
+        }
+        preload();
+        CompletableFuture<NightjarServer> result = new CompletableFuture<>();
+        Thread thread = Thread.ofPlatform().daemon().name("nightjar-start").start(() -> {
+            try {
+                result.complete(starter.start());
+            } catch (StartFailure | RuntimeException | Error e) {
+                result.completeExceptionally(e);
+            }
+        });
+        join(thread, thread::interrupt);
+        PRELOADER.join();
+        if (result.isCompletedExceptionally()) {
+            if (Thread.currentThread().isInterrupted()) { // or an interrupted file operation would look like a bad disk
+                throw new StartFailure("interrupted while starting", result.exceptionNow());
+            }
+            if (result.exceptionNow() instanceof StartFailure failure) {
+                throw failure;
+            }
+        }
+        return get(result);
+    }
+
+    /** Uninterruptible; an interrupt remains set for the caller. */
+    static void stop(Runnable stopper) {
+        CompletableFuture<Boolean> result = new CompletableFuture<>();
+        Thread thread = Thread.ofPlatform().daemon().name("nightjar-stop").start(() -> {
+            try {
+                stopper.run();
+                result.complete(true);
+            } catch (RuntimeException | Error e) {
+                result.completeExceptionally(e);
+            }
+        });
+        join(thread, () -> {});
+        var _ = get(result);
+    }
+
+    private static void join(Thread thread, Runnable onInterrupt) {
+        boolean interrupted = false;
+        while (thread.isAlive()) {
+            try {
+                thread.join();
+            } catch (InterruptedException e) {
+                if (!interrupted) { // a second one would hit the clean-up
+                    onInterrupt.run();
+                }
+                interrupted = true;
+            }
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private static <T> T get(CompletableFuture<T> result) {
+        try {
+            return result.join();
+        } catch (CompletionException e) {
+            switch (e.getCause()) {
+                case RuntimeException failure -> throw failure;
+                case Error failure -> throw failure;
+                case null, default -> throw e;
+            }
+        }
+    }
+}
