@@ -311,7 +311,7 @@ class ClusterTest {
             }
             for (Map.Entry<Path, Path> file : aside.entrySet()) {
                 // An older snapshot may have been kept only for an offer that was under way.
-                if (Files.isDirectory(file.getKey().getParent())) {
+                if (Files.isDirectory(file.getKey().resolveSibling("."))) {
                     Files.move(file.getValue(), file.getKey());
                 }
             }

@@ -45,6 +45,7 @@ import org.slf4j.LoggerFactory;
 /** The program that {@link EmbeddedServerTest} runs: it embeds servers and fails if they leave a trace. */
 public final class HostApplication implements Callable<Boolean> {
     private static final int CYCLES = 20;
+    private static final long SLACK_BYTES = 1 << 20;
 
     private final Path directory;
     private final Set<Thread> ownThreads = Thread.getAllStackTraces().keySet();
@@ -182,13 +183,22 @@ public final class HostApplication implements Callable<Boolean> {
             }
             assertNoThreads("cycle " + i);
         }
+        // Direct buffers are freed by a cleaner thread, some time after the collection.
+        long deadline = System.nanoTime() + Duration.ofSeconds(30).toNanos();
         Usage after = Usage.now();
-        assertThat(after.descriptors).isLessThanOrEqualTo(before.descriptors);
-        assertThat(after.heapBytes).isLessThan(before.heapBytes + (1 << 20));
-        assertThat(after.directBytes).isLessThan(before.directBytes + (1 << 20));
+        while (after.exceeds(before) && System.nanoTime() - deadline < 0) {
+            after = Usage.now();
+        }
+        assertThat(after.exceeds(before)).as("%s grew to %s", before, after).isFalse();
     }
 
     private record Usage(long heapBytes, long directBytes, long descriptors) {
+        boolean exceeds(Usage before) {
+            return descriptors > before.descriptors
+                    || heapBytes > before.heapBytes + SLACK_BYTES
+                    || directBytes > before.directBytes + SLACK_BYTES;
+        }
+
         static Usage now() {
             System.gc();
             return new Usage(
