@@ -4,6 +4,7 @@
  */
 package dev.nightjar.embedded;
 
+import dev.nightjar.server.StartFailure;
 import dev.nightjar.InvalidRequestException;
 import dev.nightjar.Member;
 import dev.nightjar.Nightjar;
@@ -71,7 +72,7 @@ public final class EmbeddedServer implements Nightjar {
                 all.put(DATA_DIR, temporary.toString());
             }
             ServerConfig config = Defaults.apply(all);
-            NightjarServer server = TimedStart.start(config, startTimeout);
+            NightjarServer server = NightjarServer.start(config, startTimeout);
             var embedded = new EmbeddedServer(server, config.member().dataDir(), temporary != null, requestTimeout);
             temporary = null;
             var unused = server.stopped().thenAccept(embedded::closeAfterFailure);
@@ -82,7 +83,7 @@ public final class EmbeddedServer implements Nightjar {
                     embedded.endpoints(),
                     embedded.dataDirectory());
             return embedded;
-        } catch (ConfigException | IOException e) {
+        } catch (ConfigException | StartFailure | IOException e) {
             throw new StartException(e instanceof IOException ? e.toString() : String.valueOf(e.getMessage()), e);
         } finally {
             if (temporary != null) {

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server;
 
-import dev.nightjar.consensus.ConsensusEngine;
+import java.util.concurrent.TimeUnit;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.config.ConfigException;
@@ -101,10 +101,7 @@ public final class NightjarServer implements AutoCloseable {
      * else to do before it starts one. It need not.
      */
     public static void prepare() {
-        Thread.ofPlatform().daemon().name("nightjar-prepare").start(() -> {
-            EventLoops.load();
-            ConsensusEngine.load();
-        });
+        Lifecycle.preload();
     }
 
     /**
@@ -113,7 +110,7 @@ public final class NightjarServer implements AutoCloseable {
      * @throws StartFailure if it cannot; nothing runs then
      */
     public static NightjarServer start(ServerConfig config) throws StartFailure {
-        return start(config, new Metrics());
+        return Lifecycle.start(() -> open(config, new Metrics(), Surroundings.REAL));
     }
 
     /**
@@ -131,6 +128,21 @@ public final class NightjarServer implements AutoCloseable {
      * @throws StartFailure if it cannot; nothing runs then
      */
     public static NightjarServer start(ServerConfig config, Metrics metrics, Surroundings surroundings)
+            throws StartFailure {
+        return Lifecycle.start(() -> open(config, metrics, surroundings), Long.MAX_VALUE);
+    }
+
+    /**
+     * Starts a server and waits until it serves, but no longer than a timeout.
+     *
+     * @throws StartFailure if it cannot; nothing runs then
+     */
+    public static NightjarServer start(ServerConfig config, Duration timeout) throws StartFailure {
+        return Lifecycle.start(
+                () -> open(config, new Metrics(), Surroundings.REAL), TimeUnit.NANOSECONDS.convert(timeout));
+    }
+
+    private static NightjarServer open(ServerConfig config, Metrics metrics, Surroundings surroundings)
             throws StartFailure {
         HttpPort.check(config);
         ListenAddresses.requireFree(config);
@@ -197,7 +209,7 @@ public final class NightjarServer implements AutoCloseable {
             return new NightjarServer(config, loops, node, new Ports(clients, metricsPort, calls, traces, peers))
                     .advertiseBoundPorts();
         } finally {
-            runUninterrupted(undo);
+            rollBack(undo);
         }
     }
 
@@ -213,16 +225,13 @@ public final class NightjarServer implements AutoCloseable {
             undo.clear();
             return this;
         } finally {
-            runUninterrupted(undo);
+            rollBack(undo);
         }
     }
 
-    /** A pending interrupt would keep the steps from waiting for their threads, so it is restored afterwards. */
-    private static void runUninterrupted(Deque<Runnable> steps) {
-        boolean interrupted = Thread.interrupted();
-        steps.forEach(Runnable::run);
-        if (interrupted) {
-            Thread.currentThread().interrupt();
+    private static void rollBack(Deque<Runnable> undo) {
+        if (!undo.isEmpty()) {
+            Lifecycle.stop(() -> undo.forEach(Runnable::run));
         }
     }
 
@@ -412,13 +421,15 @@ public final class NightjarServer implements AutoCloseable {
             return;
         }
         try {
-            node.stopWaiting();
-            inProcess().close();
-            leaveClients.run();
-            ports.metrics().shutdown(Duration.ZERO).join();
-            ports.traces().close();
-            leaveMembers.run();
-            closeRest();
+            Lifecycle.stop(() -> {
+                node.stopWaiting();
+                inProcess().close();
+                leaveClients.run();
+                ports.metrics().shutdown(Duration.ZERO).join();
+                ports.traces().close();
+                leaveMembers.run();
+                closeRest();
+            });
         } finally {
             closed.complete(null);
         }

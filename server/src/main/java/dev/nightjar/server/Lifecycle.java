@@ -1,0 +1,129 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server;
+
+import java.util.concurrent.TimeUnit;
+import java.time.Duration;
+import dev.nightjar.consensus.ConsensusEngine;
+import dev.nightjar.consensus.ThreadTracker;
+import dev.nightjar.wire.EventLoops;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/**
+ * Starts and stops servers on a thread of their own while the caller waits. An interrupt of the caller then cannot cut a
+ * shutdown short, and libraries leave no thread-local values on it, which would keep the class loader alive.
+ */
+final class Lifecycle {
+    private static final AtomicBoolean PRELOADED = new AtomicBoolean();
+    private static final ThreadTracker PRELOADER = new ThreadTracker();
+
+    private Lifecycle() {}
+
+    /** Loads Netty and JRaft in the background, once. Most of the first start is class loading. */
+    static void preload() {
+        if (PRELOADED.compareAndSet(false, true)) {
+            PRELOADER.start("nightjar-preload", () -> {
+                EventLoops.load();
+                ConsensusEngine.load();
+            });
+        }
+    }
+
+    /** Starts a server. */
+    @FunctionalInterface
+    interface Starter {
+        NightjarServer start() throws StartFailure;
+    }
+
+    /** A timeout or an interrupt interrupts the starter. An interrupt remains set for the caller. */
+    static NightjarServer start(Starter starter, long timeoutNanos) throws StartFailure {
+        if (Thread.currentThread().isInterrupted()) {
+            throw new StartFailure("interrupted before the start");
+        }
+        preload();
+        CompletableFuture<NightjarServer> result = new CompletableFuture<>();
+        Thread thread = Thread.ofPlatform().daemon().name("nightjar-start").start(() -> {
+            try {
+                result.complete(starter.start());
+            } catch (StartFailure | RuntimeException | Error e) {
+                result.completeExceptionally(e);
+            }
+        });
+        boolean abandoned = !awaitExit(thread, timeoutNanos);
+        if (abandoned) {
+            thread.interrupt();
+        }
+        joinUninterruptibly(thread);
+        PRELOADER.join();
+        if (result.isCompletedExceptionally()) {
+            if (Thread.currentThread().isInterrupted()) { // or an interrupted file operation would look like a bad disk
+                throw new StartFailure("interrupted while starting", result.exceptionNow());
+            }
+            if (abandoned) {
+                throw new StartFailure(
+                        "not ready after " + TimeUnit.NANOSECONDS.toMillis(timeoutNanos) + " ms; a member of a cluster needs"
+                                + " a quorum of its members running and reachable on their peer URLs",
+                        result.exceptionNow());
+            }
+            if (result.exceptionNow() instanceof StartFailure failure) {
+                throw failure;
+            }
+        }
+        return get(result);
+    }
+
+    /** Uninterruptible; an interrupt remains set for the caller. */
+    static void stop(Runnable stopper) {
+        CompletableFuture<Boolean> result = new CompletableFuture<>();
+        Thread thread = Thread.ofPlatform().daemon().name("nightjar-stop").start(() -> {
+            try {
+                stopper.run();
+                result.complete(true);
+            } catch (RuntimeException | Error e) {
+                result.completeExceptionally(e);
+            }
+        });
+        joinUninterruptibly(thread);
+        var _ = get(result);
+    }
+
+    /** Returns false after the timeout or an interrupt, which remains set. */
+    private static boolean awaitExit(Thread thread, long timeoutNanos) {
+        try {
+            return thread.join(Duration.ofNanos(timeoutNanos));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
+    }
+
+    private static void joinUninterruptibly(Thread thread) {
+        boolean interrupted = false;
+        while (thread.isAlive()) {
+            try {
+                thread.join();
+            } catch (InterruptedException e) {
+                interrupted = true;
+            }
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private static <T> T get(CompletableFuture<T> result) {
+        try {
+            return result.join();
+        } catch (CompletionException e) {
+            switch (e.getCause()) {
+                case RuntimeException failure -> throw failure;
+                case Error failure -> throw failure;
+                case null, default -> throw e;
+            }
+        }
+    }
+}
