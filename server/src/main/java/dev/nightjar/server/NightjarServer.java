@@ -188,7 +188,7 @@ public final class NightjarServer implements AutoCloseable {
                             new RequestMetrics(metrics, node.counts(), slow),
                             clientPages(config.http(), node, monitoring),
                             tokens,
-                            traces::of,
+                            (method, handler) -> traces.of(method, surroundings.interceptor().apply(method, handler)),
                             budget));
             StartDefragmentation.begin(node, config.storage().startDefragMegabytes());
             undo.clear();
@@ -344,6 +344,11 @@ public final class NightjarServer implements AutoCloseable {
     public List<ServerUrl> metricsUrls() {
         return ListenAddresses.bound(
                 config.http().metricsUrls(), ports.metrics().addresses());
+    }
+
+    /** Returns the fault injection points that no network client can reach. */
+    public FaultHooks faultHooks() {
+        return new FaultHooks(node, loops.all());
     }
 
     /** Completes when the server cannot go on, with the reason: it has to be closed. */

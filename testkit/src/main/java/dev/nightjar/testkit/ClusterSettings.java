@@ -46,9 +46,11 @@ public record ClusterSettings(List<Place> places, @Nullable Path directory, Map<
 
     /** The two ports of a member on this machine. */
     public record Place(int clientPort, int peerPort) {
-        /** Two ports that nobody listens on. */
+        private static final ReservedPorts PORTS = new ReservedPorts();
+
+        /** Returns two free ports, which stay reserved until this JVM ends. */
         public static Place free() {
-            return new Place(FreePorts.next(), FreePorts.next());
+            return new Place(PORTS.next(), PORTS.next());
         }
 
         /** Where other members reach it. */

@@ -94,6 +94,7 @@ public final class Firewall {
 
     void close() {
         clock.shutdownNow();
+        clock.close();
     }
 
     // ---- what the members' plugs ask
@@ -113,7 +114,7 @@ public final class Firewall {
     }
 
     /** Whether at least something gets through in both directions. */
-    boolean isOpen(int one, int other) {
+    public boolean isOpen(int one, int other) {
         return !isolated.contains(one)
                 && !isolated.contains(other)
                 && rule(new Direction(one, other)).dropped < 1

@@ -13,6 +13,8 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorCompletionService;
@@ -68,22 +70,38 @@ public final class LocalCluster implements AutoCloseable {
 
     /** The same with other settings. */
     public static LocalCluster start(ClusterSettings settings) throws StartFailure {
-        LocalCluster cluster = new LocalCluster(settings, directoryOf(settings));
+        LocalCluster cluster = create(settings, directoryOf(settings));
+        boolean started = false;
+        try {
+            cluster.startAll();
+            started = true;
+            return cluster;
+        } finally {
+            if (!started) {
+                cluster.close();
+            }
+        }
+    }
+
+    /**
+     * Creates a cluster whose members have not been started.
+     *
+     * @param directory for the members' data; {@link #close} deletes it unless the settings name a directory
+     * @throws StartFailure if a flag is invalid
+     */
+    public static LocalCluster create(ClusterSettings settings, Path directory) throws StartFailure {
+        LocalCluster cluster = new LocalCluster(settings, directory);
         String all = IntStream.range(0, settings.places().size())
                 .mapToObj(i -> name(i) + "=" + settings.places().get(i).peerUrl())
                 .collect(Collectors.joining(","));
-        boolean whole = false;
         try {
             for (ClusterSettings.Place place : settings.places()) {
                 cluster.add(place, all, "new");
             }
-            cluster.startAll();
-            whole = true;
             return cluster;
-        } finally {
-            if (!whole) {
-                cluster.close();
-            }
+        } catch (StartFailure | RuntimeException e) {
+            cluster.close();
+            throw e;
         }
     }
 
@@ -126,6 +144,11 @@ public final class LocalCluster implements AutoCloseable {
 
     public LocalMember member(int number) {
         return members.get(number);
+    }
+
+    /** Returns the directory that holds the members' data directories. */
+    public Path directory() {
+        return directory;
     }
 
     /** What stands between the members. */
@@ -236,7 +259,11 @@ public final class LocalCluster implements AutoCloseable {
     @Override
     public void close() {
         boolean isLasting = settings.directory() != null;
-        members.parallelStream().forEach(isLasting ? LocalMember::stop : LocalMember::kill);
+        Executor threads = task -> Thread.ofPlatform().daemon().name("nightjar-member-stop").start(task);
+        CompletableFuture.allOf(members.stream()
+                        .map(member -> CompletableFuture.runAsync(isLasting ? member::stop : member::kill, threads))
+                        .toArray(CompletableFuture[]::new))
+                .join();
         firewall.close();
         if (!isLasting) {
             TemporaryFiles.delete(directory);

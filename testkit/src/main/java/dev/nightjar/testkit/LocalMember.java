@@ -38,10 +38,10 @@ public final class LocalMember {
     private volatile boolean removed;
     private volatile CompletableFuture<Throwable> stopped = new CompletableFuture<>();
 
-    /** Opened to let a member go on that stands still; null if it does not. Guarded by this. */
-    private @Nullable CountDownLatch gate;
+    /** Opened to let a member go on that stands still; null if it does not. Written under this. */
+    private volatile @Nullable CountDownLatch gate;
 
-    private record Running(NightjarServer server, EventLoops loops, Plug plug) {}
+    private record Running(NightjarServer server, EventLoops loops, Plug plug, WatchStreams watches) {}
 
     /** @param lasting whether its files are for another process, too */
     LocalMember(int number, ServerConfig config, Firewall firewall, boolean lasting) {
@@ -95,8 +95,25 @@ public final class LocalMember {
         return reason instanceof MemberRemovedException;
     }
 
+    /** Returns the running server, or null if the member is down. */
+    public @Nullable NightjarServer server() {
+        Running now = running;
+        return now == null ? null : now.server;
+    }
+
+    /** Returns the watch streams of the running server, or null if the member is down. */
+    public @Nullable WatchStreams watchStreams() {
+        Running now = running;
+        return now == null ? null : now.watches;
+    }
+
+    /** Returns whether the member is {@linkplain #pause paused}. */
+    public boolean isPaused() {
+        return gate != null;
+    }
+
     /** The term in which it leads, as far as it knows; 0 if it does not. */
-    long leadingTerm() {
+    public long leadingTerm() {
         Running now = running;
         return now == null ? 0 : now.server.leadingTerm();
     }
@@ -119,14 +136,15 @@ public final class LocalMember {
             return loops.join();
         };
         Plug plug = new Plug(firewall, number);
-        Surroundings surroundings = new Surroundings(maker, plug::connect, disk.asMemberDisk());
+        WatchStreams watches = new WatchStreams();
+        Surroundings surroundings = new Surroundings(maker, plug::connect, disk.asMemberDisk(), watches::intercept);
         NightjarServer server = NightjarServer.start(config, new Metrics(), surroundings);
-        running = new Running(server, loops.join(), plug);
+        running = new Running(server, loops.join(), plug, watches);
         stopped = server.stopped();
         var _ = server.stopped()
                 .thenAcceptAsync(
                         reason -> failed(server, reason),
-                        task -> Thread.ofVirtual().name("nightjar-member-end").start(task));
+                        task -> Thread.ofPlatform().daemon().name("nightjar-member-end").start(task));
     }
 
     private synchronized void failed(NightjarServer server, Throwable reason) {

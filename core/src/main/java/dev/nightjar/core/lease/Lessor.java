@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -76,9 +77,9 @@ public final class Lessor {
     private final ExpiryWheel wheel = new ExpiryWheel();
 
     /** The lease clock during one term. */
-    private record LeaderClock(long term, LongSupplier nanoTime, long startNanos, long startMillis) {
+    private record LeaderClock(long term, LongSupplier nanoTime, long startNanos, AtomicLong startMillis) {
         long millis() {
-            return startMillis + (nanoTime.getAsLong() - startNanos) / 1_000_000;
+            return startMillis.get() + (nanoTime.getAsLong() - startNanos) / 1_000_000;
         }
     }
 
@@ -145,6 +146,17 @@ public final class Lessor {
     public long millis() {
         LeaderClock current = clock;
         return current == null ? loggedMillis : current.millis();
+    }
+
+    /**
+     * Moves the leader's lease clock forward to the given time, unless it is past it. For fault injection: leases then
+     * end earlier than their TTL promises. Does nothing on other members.
+     */
+    public void advanceClockTo(long millis) {
+        LeaderClock current = clock;
+        if (current != null) {
+            current.startMillis().addAndGet(Math.max(0, millis - current.millis()));
+        }
     }
 
     /** The term in which this member runs the lease clock, 0 if it does not. */
@@ -238,7 +250,7 @@ public final class Lessor {
         }
         // After a failed leadership transfer the term goes on, and entries with its timestamps may still be in flight.
         if (lastClock == null || lastClock.term() != term) {
-            lastClock = new LeaderClock(term, nanoTime, nanoTime.getAsLong(), loggedMillis);
+            lastClock = new LeaderClock(term, nanoTime, nanoTime.getAsLong(), new AtomicLong(loggedMillis));
         }
         clock = lastClock;
     }

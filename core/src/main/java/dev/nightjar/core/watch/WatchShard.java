@@ -116,6 +116,18 @@ public final class WatchShard {
         return stream;
     }
 
+    /** Cancels every watcher as if the last compaction had overtaken it. For fault injection. */
+    public void cancelAllAsCompacted() {
+        List<Watcher> watchers = new ArrayList<>();
+        streams.forEach(stream -> stream.watchers().forEach(watchers::add));
+        for (Watcher watcher : watchers) {
+            if (!watcher.stream.isClosed()) {
+                watcher.stream.cancelCompacted(watcher, source.compactedRevision());
+            }
+        }
+        endTask();
+    }
+
     /** Stops for good without a word to any stream. */
     public void close() {
         closed = true;

@@ -1,0 +1,204 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.junit;
+
+import dev.nightjar.junit.NightjarTest.Scope;
+import dev.nightjar.junit.internal.ClusterSpec;
+import dev.nightjar.junit.internal.Launcher;
+import java.lang.reflect.AnnotatedElement;
+import java.lang.reflect.Constructor;
+import java.lang.reflect.Field;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BiConsumer;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.extension.AfterAllCallback;
+import org.junit.jupiter.api.extension.AfterEachCallback;
+import org.junit.jupiter.api.extension.BeforeAllCallback;
+import org.junit.jupiter.api.extension.BeforeEachCallback;
+import org.junit.jupiter.api.extension.ConditionEvaluationResult;
+import org.junit.jupiter.api.extension.ExecutionCondition;
+import org.junit.jupiter.api.extension.ExtensionConfigurationException;
+import org.junit.jupiter.api.extension.ExtensionContext;
+import org.junit.jupiter.api.extension.ParameterContext;
+import org.junit.jupiter.api.extension.ParameterResolver;
+import org.junit.platform.commons.support.AnnotationSupport;
+
+/**
+ * Implements {@link NightjarTest}. Stateless: a fixture is kept in the store of the context that it lives as long as,
+ * with the annotated element as its key.
+ */
+final class AnnotationExtension
+        implements ExecutionCondition,
+                BeforeAllCallback,
+                BeforeEachCallback,
+                AfterEachCallback,
+                AfterAllCallback,
+                ParameterResolver {
+    private static final ExtensionContext.Namespace NAMESPACE =
+            ExtensionContext.Namespace.create(AnnotationExtension.class);
+
+    /** An annotation, with the context of the class or method that has it. */
+    private record Declaration(NightjarTest annotation, AnnotatedElement element, ExtensionContext context) {
+        boolean isPerMethod() {
+            return annotation.scope() == Scope.METHOD;
+        }
+
+        /** The key of a fixture that a constructor has received, until the test on the same thread takes it over. */
+        Object constructorKey() {
+            return List.of(element, Thread.currentThread());
+        }
+    }
+
+    /**
+     * The first callback for a class. With {@code PER_CLASS}, Spring loads its context before {@code beforeAll}, and may
+     * read a static handle. Injecting a handle starts nothing, so a disabled class costs nothing.
+     */
+    @Override
+    public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
+        if (context.getTestMethod().isEmpty()) {
+            injectStatics(context, true);
+        }
+        return ConditionEvaluationResult.enabled("Nightjar disables no test");
+    }
+
+    @Override
+    public void beforeAll(ExtensionContext context) {
+        injectStatics(context, false);
+        if (!nearest(context).isPerMethod()) {
+            fixture(context).beforeAll();
+            context.getTestInstance().ifPresent(instance -> injectFields(instance, context));
+        }
+    }
+
+    @Override
+    public void beforeEach(ExtensionContext context) {
+        fixture(context).beforeEach(context);
+        context.getRequiredTestInstances().getAllInstances().forEach(instance -> injectFields(instance, context));
+    }
+
+    @Override
+    public void afterEach(ExtensionContext context) {
+        printLogIfFailed(context);
+    }
+
+    @Override
+    public void afterAll(ExtensionContext context) {
+        printLogIfFailed(context);
+    }
+
+    @Override
+    public boolean supportsParameter(ParameterContext parameter, ExtensionContext context) {
+        return Injection.supports(parameter);
+    }
+
+    @Override
+    public Object resolveParameter(ParameterContext parameter, ExtensionContext context) {
+        Declaration declaration = nearest(context);
+        // A constructor gets the context of its class, even if the instance is for one test.
+        boolean forNextTest = declaration.isPerMethod()
+                && context.getTestMethod().isEmpty()
+                && parameter.getDeclaringExecutable() instanceof Constructor<?>
+                && context.getTestInstanceLifecycle().orElse(null) != TestInstance.Lifecycle.PER_CLASS;
+        Fixture fixture = forNextTest
+                ? getOrCreate(declaration, declaration.context(), declaration.constructorKey())
+                : fixture(context);
+        return Injection.resolve(parameter, fixture.cluster());
+    }
+
+    private static void injectStatics(ExtensionContext context, boolean handlesOnly) {
+        for (Field field : Injection.fields(context.getRequiredTestClass(), true)) {
+            if (!handlesOnly || field.getType() == NightjarCluster.class) {
+                Injection.inject(field, null, () -> fixture(context), context);
+            }
+        }
+    }
+
+    private static void injectFields(Object instance, ExtensionContext context) {
+        for (Field field : Injection.fields(instance.getClass(), false)) {
+            Injection.inject(field, instance, () -> fixture(context), context);
+        }
+    }
+
+    private static void printLogIfFailed(ExtensionContext context) {
+        Fixture fixture = context.getStore(NAMESPACE).get(nearest(context).element(), Fixture.class);
+        if (fixture != null) {
+            fixture.printLogIfFailed(context);
+        }
+    }
+
+    private static Declaration nearest(ExtensionContext context) {
+        for (ExtensionContext at = context; at != null; at = at.getParent().orElse(null)) {
+            Optional<NightjarTest> annotation = AnnotationSupport.findAnnotation(at.getElement(), NightjarTest.class);
+            if (annotation.isPresent()) {
+                return new Declaration(annotation.get(), at.getElement().orElseThrow(), at);
+            }
+        }
+        throw new ExtensionConfigurationException("no @NightjarTest applies to " + context.getDisplayName());
+    }
+
+    private static Fixture fixture(ExtensionContext context) {
+        Declaration declaration = nearest(context);
+        if (!declaration.isPerMethod()) {
+            return getOrCreate(declaration, declaration.context(), declaration.element());
+        }
+        if (context.getTestMethod().isEmpty()) {
+            throw new ExtensionConfigurationException("@NightjarTest(scope = METHOD) has no cluster outside a test, so "
+                    + context.getDisplayName() + " cannot inject it into a static field, @BeforeAll, @AfterAll or the"
+                    + " constructor of a PER_CLASS instance");
+        }
+        Fixture constructed =
+                declaration.context().getStore(NAMESPACE).remove(declaration.constructorKey(), Fixture.class);
+        if (constructed != null) {
+            context.getStore(NAMESPACE).put(declaration.element(), constructed);
+            Cleanup.register(context, constructed::release);
+        }
+        return getOrCreate(declaration, context, declaration.element());
+    }
+
+    private static synchronized Fixture getOrCreate(Declaration declaration, ExtensionContext owner, Object key) {
+        Fixture fixture = owner.getStore(NAMESPACE).get(key, Fixture.class);
+        if (fixture == null) {
+            NightjarTest annotation = declaration.annotation();
+            fixture = Fixture.of(
+                    spec(annotation),
+                    Launcher.from(owner::getConfigurationParameter),
+                    annotation.scope() == Scope.SHARED,
+                    annotation.resetBeforeEach());
+            owner.getStore(NAMESPACE).put(key, fixture);
+            Cleanup.register(owner, fixture::release);
+        }
+        return fixture;
+    }
+
+    private static ClusterSpec spec(NightjarTest annotation) {
+        NightjarCluster.Builder builder = NightjarCluster.builder().members(annotation.members());
+        if (!annotation.seedResource().isEmpty()) {
+            builder.seedResource(annotation.seedResource());
+        }
+        forEachPair(annotation.seed(), builder::seed);
+        forEachPair(annotation.flags(), builder::flag);
+        if (annotation.tls()) {
+            builder.tls();
+        }
+        if (annotation.auth() || annotation.users().length > 0) {
+            builder.auth(annotation.rootPassword());
+        }
+        for (NightjarTest.User user : annotation.users()) {
+            builder.user(user.name(), user.password(), user.prefixes());
+        }
+        return builder.spec();
+    }
+
+    private static void forEachPair(String[] pairs, BiConsumer<String, String> action) {
+        for (String pair : pairs) {
+            int equals = pair.indexOf('=');
+            if (equals < 0) {
+                throw new ExtensionConfigurationException("@NightjarTest expects name=value, not \"" + pair + "\"");
+            }
+            action.accept(pair.substring(0, equals), pair.substring(equals + 1));
+        }
+    }
+}

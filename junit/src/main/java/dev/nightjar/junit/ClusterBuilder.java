@@ -1,0 +1,174 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.junit;
+
+import dev.nightjar.junit.internal.ClusterSpec;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.InputStreamReader;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Properties;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The settings that {@link NightjarCluster#builder} and {@link NightjarExtension#builder} have in common. The default is
+ * one empty member without TLS or authentication. Not thread-safe; may be reused.
+ *
+ * @param <B> the type of the builder
+ */
+public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
+        permits NightjarCluster.Builder, NightjarExtension.Builder {
+    /** The password of the user {@code root}, unless {@link #auth(String)} sets another. */
+    public static final String DEFAULT_ROOT_PASSWORD = "root";
+
+    private static final Set<String> MANAGED_FLAGS = Set.of(
+            "name",
+            "data-dir",
+            "listen-client-urls",
+            "advertise-client-urls",
+            "listen-peer-urls",
+            "initial-advertise-peer-urls",
+            "initial-cluster",
+            "initial-cluster-state");
+
+    private final Map<String, String> flags = new LinkedHashMap<>();
+    private final Map<String, String> seed = new LinkedHashMap<>();
+    private final Map<String, ClusterSpec.User> users = new LinkedHashMap<>();
+    private int members = 1;
+    private boolean tls;
+    private @Nullable String rootPassword;
+    private boolean childProcess;
+
+    ClusterBuilder() {}
+
+    /**
+     * Sets the number of members.
+     *
+     * @throws IllegalArgumentException unless it is positive
+     */
+    public final B members(int count) {
+        if (count < 1) {
+            throw new IllegalArgumentException("a cluster needs at least one member, not " + count);
+        }
+        members = count;
+        return self();
+    }
+
+    /** Adds a key that exists at the start and after each {@link NightjarCluster#reset}. */
+    public final B seed(String key, String value) {
+        if (key.isEmpty()) {
+            throw new IllegalArgumentException("a seed key is empty");
+        }
+        seed.put(key, Objects.requireNonNull(value, "value"));
+        return self();
+    }
+
+    /** Adds keys that exist at the start and after each {@link NightjarCluster#reset}. */
+    public final B seed(Map<String, String> entries) {
+        entries.forEach(this::seed);
+        return self();
+    }
+
+    /**
+     * Adds the keys of a {@linkplain Properties#load(java.io.Reader) properties file} in UTF-8.
+     *
+     * @param name of a resource, relative to the root of the class path
+     * @throws IllegalArgumentException if there is no such resource
+     */
+    public final B seedResource(String name) {
+        ClassLoader loader = Objects.requireNonNullElse(
+                Thread.currentThread().getContextClassLoader(), ClusterBuilder.class.getClassLoader());
+        Properties properties = new Properties();
+        try (InputStream in = loader.getResourceAsStream(name.replaceFirst("^/", ""))) {
+            if (in == null) {
+                throw new IllegalArgumentException("the seed resource " + name + " is not on the class path");
+            }
+            properties.load(new InputStreamReader(in, StandardCharsets.UTF_8));
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot read the seed resource " + name, e);
+        }
+        properties.stringPropertyNames().forEach(key -> seed(key, properties.getProperty(key, "")));
+        return self();
+    }
+
+    /**
+     * Sets a flag of etcd's command line for all members, such as {@code flag("max-txn-ops", "1024")}. It is checked at
+     * the start. The defaults differ from a real server's in {@code election-timeout=500}, {@code heartbeat-interval=50}
+     * and {@code bcrypt-cost=4}.
+     *
+     * @param name with or without leading dashes
+     * @throws IllegalArgumentException for the flags that set names, URLs and data directories, which the cluster manages
+     */
+    public final B flag(String name, String value) {
+        String bare = name.replaceFirst("^--?", "");
+        if (MANAGED_FLAGS.contains(bare)) {
+            throw new IllegalArgumentException("--" + bare + " cannot be set, because the test cluster manages it");
+        }
+        flags.put(bare, Objects.requireNonNull(value, "value"));
+        return self();
+    }
+
+    /**
+     * Serves clients over TLS, with a generated certificate for {@code 127.0.0.1} and {@code localhost}. Clients have to
+     * trust {@link NightjarCluster#caFile}.
+     */
+    public final B tls() {
+        tls = true;
+        return self();
+    }
+
+    /** Enables authentication, with the user {@code root} and the password {@value #DEFAULT_ROOT_PASSWORD}. */
+    public final B auth() {
+        return auth(DEFAULT_ROOT_PASSWORD);
+    }
+
+    /** Enables authentication, with the user {@code root} and the given password. */
+    public final B auth(String rootPassword) {
+        this.rootPassword = Objects.requireNonNull(rootPassword, "rootPassword");
+        return self();
+    }
+
+    /**
+     * Adds a user and a role of the same name, and enables authentication.
+     *
+     * @param prefixes of the keys that the user may read and write; none means all keys
+     * @throws IllegalArgumentException for {@code root}; see {@link #auth(String)}
+     */
+    public final B user(String name, String password, String... prefixes) {
+        if (name.equals(ClusterSpec.ROOT)) {
+            throw new IllegalArgumentException("root always exists; set its password with auth() or rootPassword");
+        }
+        users.put(name, new ClusterSpec.User(name, Objects.requireNonNull(password, "password"), List.of(prefixes)));
+        return rootPassword == null ? auth() : self();
+    }
+
+    /**
+     * Runs the servers in a child process even on Java 25, as it always happens on older versions. The setting {@code
+     * nightjar.child.process=true} does this for all clusters.
+     */
+    public final B childProcess() {
+        childProcess = true;
+        return self();
+    }
+
+    final ClusterSpec spec() {
+        return new ClusterSpec(
+                members,
+                Map.copyOf(flags),
+                Map.copyOf(seed),
+                tls,
+                rootPassword,
+                List.copyOf(users.values()),
+                childProcess);
+    }
+
+    abstract B self();
+}

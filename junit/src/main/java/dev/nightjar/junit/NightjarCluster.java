@@ -1,0 +1,339 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.junit;
+
+import dev.nightjar.Store;
+import dev.nightjar.junit.internal.Backend;
+import dev.nightjar.junit.internal.ClusterSpec;
+import dev.nightjar.junit.internal.Launcher;
+import dev.nightjar.junit.internal.LazyBackend;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.CertificateFactory;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.stream.IntStream;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManagerFactory;
+
+/**
+ * A cluster of one or more etcd-compatible servers for a test, and the faults that the test can inject. Thread-safe.
+ *
+ * <p>{@link NightjarTest} and {@link NightjarExtension} start and close one. It also works without JUnit:
+ *
+ * <pre>{@code
+ * try (NightjarCluster cluster = NightjarCluster.builder().members(3).start()) {
+ *     connect(cluster.endpoints());
+ *     cluster.leader().kill();
+ * }
+ * }</pre>
+ *
+ * <p>On Java 25 the servers run in this JVM, and on older versions in a child process. Everything but {@link #store}
+ * works in both modes.
+ *
+ * <p>Every method returns when its effect is in place. Methods that read or write data wait for a leader and act as
+ * {@code root}. They throw {@link dev.nightjar.UnavailableException} at once if the injected faults leave no quorum, and
+ * after a minute if there is no leader for another reason. After {@link #close}, methods throw {@link
+ * IllegalStateException}.
+ */
+public final class NightjarCluster implements AutoCloseable {
+    private final LazyBackend backend;
+    private final List<ClusterMember> members;
+
+    NightjarCluster(ClusterSpec spec, Launcher launcher) {
+        LazyBackend lazy = new LazyBackend(() -> launcher.start(spec));
+        this.backend = lazy;
+        this.members = IntStream.range(0, spec.members())
+                .mapToObj(index -> new ClusterMember(lazy, index))
+                .toList();
+    }
+
+    /** Returns a builder for a cluster that the caller closes. */
+    public static Builder builder() {
+        return new Builder();
+    }
+
+    LazyBackend backend() {
+        return backend;
+    }
+
+    // Connecting
+
+    /** Returns the client URLs, one for each member. They never change, not even when members restart. */
+    public List<URI> endpoints() {
+        return backend.get().endpoints().stream().map(URI::create).toList();
+    }
+
+    /** Returns the client URLs separated by commas, the form for configuration properties and {@code etcdctl}. */
+    public String connectString() {
+        return String.join(",", backend.get().endpoints());
+    }
+
+    /**
+     * Returns the PEM file with the self-signed certificate that clients have to trust.
+     *
+     * @throws IllegalStateException without {@link ClusterBuilder#tls}
+     */
+    public Path caFile() {
+        return Path.of(backend.get().caFile());
+    }
+
+    /**
+     * Returns a context that trusts {@link #caFile}, for clients that use the JDK's TLS API.
+     *
+     * @throws IllegalStateException without {@link ClusterBuilder#tls}
+     */
+    public SSLContext sslContext() {
+        try (InputStream pem = Files.newInputStream(caFile())) {
+            KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
+            trusted.load(null, null);
+            trusted.setCertificateEntry(
+                    "nightjar", CertificateFactory.getInstance("X.509").generateCertificate(pem));
+            TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+            trust.init(trusted);
+            SSLContext context = SSLContext.getInstance("TLS");
+            context.init(null, trust.getTrustManagers(), null);
+            return context;
+        } catch (IOException | GeneralSecurityException e) {
+            throw new IllegalStateException("cannot load " + caFile(), e);
+        }
+    }
+
+    // Data
+
+    /**
+     * Returns the in-process API. Each request, and each new watch, goes to the current leader.
+     *
+     * @throws UnsupportedOperationException if the servers run in a child process, as they do before Java 25
+     */
+    public Store store() {
+        return backend.get().store();
+    }
+
+    /** Sets a key, and returns the new revision. Strings are encoded as UTF-8. */
+    public long put(String key, String value) {
+        return backend.get().put(key, value);
+    }
+
+    /** Returns the value of a key. */
+    public Optional<String> get(String key) {
+        return Optional.ofNullable(backend.get().get(key));
+    }
+
+    /** Returns the keys that start with a prefix, with their values. The empty prefix matches all keys. */
+    public SortedMap<String, String> getPrefix(String prefix) {
+        return backend.get().getPrefix(prefix);
+    }
+
+    /** Deletes a key, and returns whether it existed. */
+    public boolean delete(String key) {
+        return backend.get().delete(key);
+    }
+
+    /** Returns the current revision. */
+    public long revision() {
+        return backend.get().revision();
+    }
+
+    /**
+     * Restores the initial state, normally in milliseconds: partitions are healed, all members run, alarms are cleared,
+     * leases are revoked, and the keys are exactly the seed.
+     *
+     * <p>The endpoints and client connections stay. Revisions keep growing, and open watches see the deletions and then
+     * the seed as ordinary events. History is kept, unless the store has used more than half of its quota: then it is
+     * compacted and defragmented. Changes to users, roles and membership are not undone.
+     */
+    public void reset() {
+        backend.get().reset();
+    }
+
+    // Members
+
+    /** Returns all members, including those that are down. */
+    public List<ClusterMember> members() {
+        return members;
+    }
+
+    /**
+     * Returns a member by its index, counted from 0.
+     *
+     * @throws IndexOutOfBoundsException if there is no such member
+     */
+    public ClusterMember member(int index) {
+        return members.get(index);
+    }
+
+    /** Returns the leader, after waiting for an election if needed. A paused or cut-off member does not count. */
+    public ClusterMember leader() {
+        return member(backend.get().leader());
+    }
+
+    /** Returns all members but the {@link #leader}, including those that are down. */
+    public List<ClusterMember> followers() {
+        ClusterMember leader = leader();
+        return members.stream().filter(member -> !member.equals(leader)).toList();
+    }
+
+    /**
+     * Transfers the leadership to a member. Does nothing if it leads already.
+     *
+     * @throws IllegalStateException if the member is down, paused or cut off from the quorum
+     */
+    public void moveLeader(ClusterMember target) {
+        backend.get().moveLeader(indexOf(target));
+    }
+
+    /**
+     * Cuts the given members off from all others, in both directions, until {@link #heal}. They still reach each other,
+     * unless an earlier partition separates them, and clients still reach them.
+     */
+    public void partition(ClusterMember... side) {
+        backend.get().partition(Arrays.stream(side).map(this::indexOf).toList());
+    }
+
+    /** Removes all partitions. If there is a quorum then, waits until the running members have caught up. */
+    public void heal() {
+        backend.get().heal();
+    }
+
+    private int indexOf(ClusterMember member) {
+        if (!members.contains(member)) {
+            throw new IllegalArgumentException(member + " belongs to another cluster");
+        }
+        return member.index();
+    }
+
+    // Leases
+
+    /**
+     * Ends a lease now. Clients see what they see when it expires: its keys are deleted, and renewals fail.
+     *
+     * @throws dev.nightjar.LeaseNotFoundException if the lease has ended already
+     */
+    public void expireLease(long id) {
+        backend.get().expireLease(id);
+    }
+
+    /**
+     * Ends the lease to which a key is attached; see {@link #expireLease}.
+     *
+     * @throws IllegalArgumentException if the key does not exist or has no lease
+     */
+    public void expireLeaseOf(String key) {
+        backend.get().expireLeaseOf(key);
+    }
+
+    /**
+     * Moves the clock of all leases forward, without waiting, and returns when the leases that are then due have ended.
+     * Other clocks, such as those of elections and tokens, are not affected.
+     *
+     * <p>The time passes at once, so a lease with less time left expires even if a client is keeping it alive. Other
+     * leases can be renewed as before. A change of leader gives each lease up to a second more.
+     *
+     * @throws IllegalArgumentException if the time is negative or longer than 1000 years
+     */
+    public void advanceLeaseTime(Duration time) {
+        if (time.isNegative() || time.toDays() > 365_000) {
+            throw new IllegalArgumentException("cannot advance lease time by " + time);
+        }
+        backend.get().advanceLeaseTime(time);
+    }
+
+    // Watches
+
+    /**
+     * Ends all open watch streams with the status {@code UNAVAILABLE}, as a broken connection does. Clients can resume
+     * at once. Other calls are not affected, nor are the streams of a paused member.
+     */
+    public void dropWatchStreams() {
+        backend.get().dropWatchStreams();
+    }
+
+    /** Discards the history before the current revision, and returns that revision. Open watches continue. */
+    public long compact() {
+        return backend.get().compact();
+    }
+
+    /** Fails all open watches with etcd's "compacted" error; see {@link #compactUnderWatchers(Runnable)}. */
+    public long compactUnderWatchers() {
+        return compactUnderWatchers(() -> {});
+    }
+
+    /**
+     * Makes all open watches miss some writes, and then fails them with etcd's "compacted" error, as it happens to a
+     * client that falls behind. The watches of a member outside the quorum are not canceled.
+     *
+     * <p>Delivery stops, {@code missedWrites} runs, the history is compacted, and the watches are canceled. If {@code
+     * missedWrites} makes fewer than two revisions, the key {@code nightjar-junit/compaction} is first written and
+     * deleted, so that a client cannot resume from where it was either.
+     *
+     * @param missedWrites runs on the calling thread. If it throws, the watches continue without a gap
+     * @return the revision of the compaction
+     */
+    public long compactUnderWatchers(Runnable missedWrites) {
+        Objects.requireNonNull(missedWrites, "missedWrites");
+        Backend running = backend.get();
+        try {
+            long delivered = running.holdWatches();
+            missedWrites.run();
+            return running.compactUnderWatchers(delivered);
+        } finally {
+            running.releaseWatches();
+        }
+    }
+
+    // Alarms
+
+    /** Raises the NOSPACE alarm: puts and lease grants fail with "database space exceeded"; reads and deletes work. */
+    public void raiseNoSpace() {
+        backend.get().raiseNoSpace();
+    }
+
+    /** Clears the NOSPACE alarm, if it is raised. */
+    public void clearNoSpace() {
+        backend.get().clearNoSpace();
+    }
+
+    /** Returns the last 200 lines of the members' log, with the faults that the test has injected. */
+    public List<String> log() {
+        return backend.get().log();
+    }
+
+    /** Stops all members and deletes their files. Idempotent. */
+    @Override
+    public void close() {
+        backend.close();
+    }
+
+    /** Configures a cluster that is used without the JUnit extension. */
+    public static final class Builder extends ClusterBuilder<Builder> {
+        private Builder() {}
+
+        /**
+         * Starts the cluster and waits until all members serve.
+         *
+         * @throws dev.nightjar.StartException for an invalid flag, or if a JDK 25 is needed and none is found
+         */
+        public NightjarCluster start() {
+            NightjarCluster cluster = new NightjarCluster(spec(), Launcher.fromSystemProperties());
+            cluster.backend.start();
+            return cluster;
+        }
+
+        @Override
+        Builder self() {
+            return this;
+        }
+    }
+}

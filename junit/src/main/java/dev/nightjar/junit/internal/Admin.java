@@ -1,0 +1,309 @@
+package dev.nightjar.junit.internal;
+
+/**
+ * The requests that the controls send, as {@code root} and without sockets. They are repeated after a change of leader,
+ * so each must be idempotent. Thread-safe.
+ */
+final class Admin {
+    /** A member that has lost a request in a partition does not respond at all, so reads are repeated early. */
+    private static final Duration READ_TIMEOUT = Duration.ofSeconds(1);
+
+    private static final ByteString FIRST_KEY = ByteString.copyFrom(new byte[] {0});
+
+    /** As the end of a range: no upper bound. */
+    private static final ByteString NO_END = FIRST_KEY;
+
+    /** Half of the server's default for a transaction. */
+    private static final int MAX_BATCH_PUTS = 64;
+
+    private static final int MAX_BATCH_BYTES = 256 * 1024;
+
+    private final Members members;
+    private final InProcessStore.@Nullable Login login;
+    private final Rpc leader;
+    private final List<Rpc> readers;
+
+    Admin(Members members, InProcessStore.@Nullable Login login) {
+        this.members = members;
+        this.login = login;
+        this.leader = new Rpc(members::leaderServer, login, Poll.TIMEOUT);
+        this.readers = members.all().stream()
+                .map(index -> new Rpc(() -> members.server(index), login, READ_TIMEOUT))
+                .toList();
+    }
+
+    private <Q extends Message, R extends Message> R call(MethodDescriptor<Q, R> method, Q request) {
+        return Poll.forValue(method.getFullMethodName(), () -> {
+            try {
+                return leader.call(method, request);
+            } catch (UnavailableException e) {
+                if (members.quorum().isEmpty()) {
+                    throw e;
+                }
+                return null;
+            }
+        });
+    }
+
+    /** Returns the leader, once a quorum has confirmed it. */
+    int leader() {
+        return Poll.forValue("a leader", () -> {
+            int index = members.leaderNow();
+            return index >= 0 && isCurrent(index) && members.leaderNow() == index ? index : null;
+        });
+    }
+
+    /** Waits until the members of the quorum, if there is one, have applied all acknowledged writes. */
+    void awaitCatchUp() {
+        for (int index : members.quorum()) {
+            Poll.until("member m" + index + " to catch up", () -> !members.quorum().contains(index) || isCurrent(index));
+        }
+    }
+
+    private boolean isCurrent(int index) {
+        try {
+            readers.get(index).call(KVGrpc.getRangeMethod(), countRequest());
+            return true;
+        } catch (AuthException e) {
+            // A test has changed root's access. The leader knows best, and controls that need no request still work.
+            return members.leaderNow() >= 0;
+        } catch (UnavailableException e) {
+            return false;
+        }
+    }
+
+    private static RangeRequest countRequest() {
+        return RangeRequest.newBuilder().setKey(FIRST_KEY).setCountOnly(true).build();
+    }
+
+    void moveLeader(int target) {
+        Poll.until("member m" + target + " to become the leader", () -> {
+            if (!members.quorum().contains(target)) {
+                throw new IllegalStateException("member m" + target + " cannot lead: " + members);
+            }
+            if (leader() == target) {
+                return true;
+            }
+            try {
+                leader.call(
+                        MaintenanceGrpc.getMoveLeaderMethod(),
+                        MoveLeaderRequest.newBuilder().setTargetID(id(target)).build());
+            } catch (UnavailableException | InvalidRequestException transferFailed) {
+                return false; // an election has interfered
+            }
+            return leader() == target;
+        });
+    }
+
+    private long id(int index) {
+        return Long.parseUnsignedLong(members.server(index).memberId(), 16);
+    }
+
+    // Keys
+
+    long revision() {
+        return call(KVGrpc.getRangeMethod(), countRequest()).getHeader().getRevision();
+    }
+
+    long put(String key, String value) {
+        return call(KVGrpc.getPutMethod(), putRequest(key, value)).getHeader().getRevision();
+    }
+
+    private static PutRequest putRequest(String key, String value) {
+        return PutRequest.newBuilder()
+                .setKey(ByteString.copyFromUtf8(key))
+                .setValue(ByteString.copyFromUtf8(value))
+                .build();
+    }
+
+    /** @param batched whether the server's limits allow transactions of the usual size */
+    void putAll(Map<String, String> entries, boolean batched) {
+        TxnRequest.Builder batch = TxnRequest.newBuilder();
+        int bytes = 0;
+        for (Map.Entry<String, String> entry : new TreeMap<>(entries).entrySet()) {
+            PutRequest put = putRequest(entry.getKey(), entry.getValue());
+            if (!batched || put.getSerializedSize() > MAX_BATCH_BYTES) {
+                call(KVGrpc.getPutMethod(), put);
+                continue;
+            }
+            batch.addSuccess(RequestOp.newBuilder().setRequestPut(put));
+            bytes += put.getSerializedSize();
+            if (batch.getSuccessCount() == MAX_BATCH_PUTS || bytes > MAX_BATCH_BYTES) {
+                call(KVGrpc.getTxnMethod(), batch.build());
+                batch.clear();
+                bytes = 0;
+            }
+        }
+        if (batch.getSuccessCount() > 0) {
+            call(KVGrpc.getTxnMethod(), batch.build());
+        }
+    }
+
+    Optional<KeyValue> get(String key) {
+        RangeRequest request =
+                RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)).build();
+        return call(KVGrpc.getRangeMethod(), request).getKvsList().stream().findAny();
+    }
+
+    List<KeyValue> getPrefix(String prefix) {
+        RangeRequest request = RangeRequest.newBuilder()
+                .setKey(prefixStart(prefix))
+                .setRangeEnd(prefixEnd(prefix))
+                .build();
+        return call(KVGrpc.getRangeMethod(), request).getKvsList();
+    }
+
+    private static ByteString prefixStart(String prefix) {
+        return prefix.isEmpty() ? FIRST_KEY : ByteString.copyFromUtf8(prefix);
+    }
+
+    private static ByteString prefixEnd(String prefix) {
+        if (prefix.isEmpty()) {
+            return NO_END;
+        }
+        byte[] end = prefix.getBytes(StandardCharsets.UTF_8);
+        end[end.length - 1]++; // UTF-8 has no byte 0xff
+        return ByteString.copyFrom(end);
+    }
+
+    boolean delete(String key) {
+        DeleteRangeRequest request = DeleteRangeRequest.newBuilder()
+                .setKey(ByteString.copyFromUtf8(key))
+                .build();
+        return call(KVGrpc.getDeleteRangeMethod(), request).getDeleted() > 0;
+    }
+
+    void deleteAll() {
+        call(
+                KVGrpc.getDeleteRangeMethod(),
+                DeleteRangeRequest.newBuilder()
+                        .setKey(FIRST_KEY)
+                        .setRangeEnd(NO_END)
+                        .build());
+    }
+
+    /** Compacts at the current revision on all members of the quorum, and returns that revision. */
+    long compact() {
+        long revision = revision();
+        try {
+            call(
+                    KVGrpc.getCompactMethod(),
+                    CompactionRequest.newBuilder().setRevision(revision).build());
+        } catch (CompactedException already) {
+            revision = Math.max(revision, already.compactedRevision());
+        }
+        awaitCatchUp();
+        return revision;
+    }
+
+    /** Frees the space of the history if it takes more than half of the quota. */
+    void reclaimSpace() {
+        StatusResponse status = call(MaintenanceGrpc.getStatusMethod(), StatusRequest.getDefaultInstance());
+        if (status.getDbSizeQuota() > 0 && status.getDbSize() > status.getDbSizeQuota() / 2) {
+            compact();
+            for (int index : members.quorum()) {
+                new Rpc(() -> members.server(index), login, Poll.TIMEOUT)
+                        .call(MaintenanceGrpc.getDefragmentMethod(), DefragmentRequest.getDefaultInstance());
+            }
+        }
+    }
+
+    // Leases
+
+    List<Long> leases() {
+        return call(LeaseGrpc.getLeaseLeasesMethod(), LeaseLeasesRequest.getDefaultInstance()).getLeasesList().stream()
+                .map(LeaseStatus::getID)
+                .toList();
+    }
+
+    /** Returns whether the lease existed. */
+    boolean revoke(long id) {
+        try {
+            call(
+                    LeaseGrpc.getLeaseRevokeMethod(),
+                    LeaseRevokeRequest.newBuilder().setID(id).build());
+            return true;
+        } catch (LeaseNotFoundException e) {
+            return false;
+        }
+    }
+
+    /** Revokes the leases that are due itself: the leader would do that only at a later tick. */
+    void advanceLeaseTime(Duration time) {
+        long target = members.server(leader()).faultHooks().leaseClockMillis() + time.toMillis();
+        List<Long> due = Poll.forValue("the lease clock to advance", () -> {
+            FaultHooks hooks = members.leaderServer().faultHooks();
+            return Poll.await("the lease clock", hooks.advanceLeaseClockTo(target)) ? hooks.overdueLeases() : null;
+        });
+        due.forEach(this::revoke);
+    }
+
+    // Alarms
+
+    void raiseNoSpace() {
+        AlarmRequest request = AlarmRequest.newBuilder()
+                .setAction(AlarmRequest.AlarmAction.ACTIVATE)
+                .setMemberID(id(leader()))
+                .setAlarm(AlarmType.NOSPACE)
+                .build();
+        call(MaintenanceGrpc.getAlarmMethod(), request);
+    }
+
+    /** Returns the raised alarms. */
+    List<AlarmMember> alarms() {
+        return call(MaintenanceGrpc.getAlarmMethod(), AlarmRequest.getDefaultInstance())
+                .getAlarmsList();
+    }
+
+    void clearAlarms(Predicate<AlarmType> types) {
+        for (AlarmMember alarm : alarms()) {
+            if (types.test(alarm.getAlarm())) {
+                AlarmRequest request = AlarmRequest.newBuilder()
+                        .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
+                        .setMemberID(alarm.getMemberID())
+                        .setAlarm(alarm.getAlarm())
+                        .build();
+                call(MaintenanceGrpc.getAlarmMethod(), request);
+            }
+        }
+    }
+
+    // Authentication
+
+    /** Not repeated, because adding a user is not idempotent. */
+    void enableAuth(String rootPassword, List<ClusterSpec.User> users) {
+        addUser(ClusterSpec.ROOT, rootPassword);
+        for (ClusterSpec.User user : users) {
+            addUser(user.name(), user.password());
+            for (String prefix : user.prefixes().isEmpty() ? List.of("") : user.prefixes()) {
+                AuthRoleGrantPermissionRequest grant = AuthRoleGrantPermissionRequest.newBuilder()
+                        .setName(user.name())
+                        .setPerm(Permission.newBuilder()
+                                .setPermType(Permission.Type.READWRITE)
+                                .setKey(prefixStart(prefix))
+                                .setRangeEnd(prefixEnd(prefix)))
+                        .build();
+                leader.call(AuthGrpc.getRoleGrantPermissionMethod(), grant);
+            }
+        }
+        leader.call(AuthGrpc.getAuthEnableMethod(), AuthEnableRequest.getDefaultInstance());
+    }
+
+    private void addUser(String name, String password) {
+        leader.call(
+                AuthGrpc.getUserAddMethod(),
+                AuthUserAddRequest.newBuilder()
+                        .setName(name)
+                        .setPassword(password)
+                        .build());
+        leader.call(
+                AuthGrpc.getRoleAddMethod(),
+                AuthRoleAddRequest.newBuilder().setName(name).build());
+        leader.call(
+                AuthGrpc.getUserGrantRoleMethod(),
+                AuthUserGrantRoleRequest.newBuilder()
+                        .setUser(name)
+                        .setRole(name)
+                        .build());
+    }
+}

@@ -1,0 +1,31 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.junit.internal;
+
+import java.io.Serializable;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The settings of a cluster; see {@link dev.nightjar.junit.ClusterBuilder}.
+ *
+ * @param rootPassword null if authentication is disabled
+ */
+public record ClusterSpec(
+        int members,
+        Map<String, String> flags,
+        Map<String, String> seed,
+        boolean tls,
+        @Nullable String rootPassword,
+        List<User> users,
+        boolean childProcess)
+        implements Serializable {
+    /** The name of etcd's administrator, and of its role. */
+    public static final String ROOT = "root";
+
+    /** A user who may read and write the keys with the given prefixes, or all keys if there are none. */
+    public record User(String name, String password, List<String> prefixes) implements Serializable {}
+}

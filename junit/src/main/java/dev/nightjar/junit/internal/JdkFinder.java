@@ -1,0 +1,269 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.junit.internal;
+
+import dev.nightjar.StartException;
+import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Properties;
+import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Finds a JDK that can run the server. Versions are read from the file {@code release}, so no JVM is started. */
+final class JdkFinder {
+    static final int REQUIRED = 25;
+
+    private static final Pattern VERSION = Pattern.compile("(?m)^JAVA_VERSION=\"?(?:1\\.)?(\\d{1,4})");
+    private static final Pattern JDK_HOME = Pattern.compile("<jdkHome>\\s*([^<]*?)\\s*</jdkHome>");
+    private static final Pattern COMMENT = Pattern.compile("(?s)<!--.*?-->");
+    private static final Pattern PLACEHOLDER = Pattern.compile("\\$\\{([^}]+)}");
+
+    private static final List<String> SYSTEM_DIRECTORIES = List.of(
+            "usr/lib/jvm",
+            "usr/lib64/jvm",
+            "usr/java",
+            "usr/local/java",
+            "usr/local/lib/jvm",
+            "opt/java",
+            "opt/jdk",
+            "opt",
+            "Library/Java/JavaVirtualMachines",
+            "opt/homebrew/opt",
+            "usr/local/opt",
+            "home/linuxbrew/.linuxbrew/opt");
+    private static final List<String> USER_DIRECTORIES = List.of(
+            ".sdkman/candidates/java",
+            ".jdks",
+            ".gradle/jdks",
+            ".m2/jdks",
+            ".asdf/installs/java",
+            ".local/share/mise/installs/java",
+            ".jenv/versions",
+            "Library/Java/JavaVirtualMachines",
+            "scoop/apps");
+    private static final List<String> WINDOWS_VENDORS =
+            List.of("Java", "Eclipse Adoptium", "Microsoft", "Amazon Corretto", "Zulu", "BellSoft", "Semeru");
+
+    /** Where a JDK's home is below the directory of its package. */
+    private static final List<String> LAYOUTS =
+            List.of("", "Contents/Home", "libexec/openjdk.jdk/Contents/Home", "libexec", "current");
+
+    private final Map<String, String> environment;
+    private final Properties properties;
+    private final Path root;
+
+    /** Where to look, and the JDKs that are there. */
+    private record Source(String name, List<Jdk> jdks) {}
+
+    private record Jdk(Path java, int version) {}
+
+    /** @param root the root of the file system */
+    JdkFinder(Map<String, String> environment, Properties properties, Path root) {
+        this.environment = environment;
+        this.properties = properties;
+        this.root = root;
+    }
+
+    /**
+     * Returns the {@code java} executable of the configured JDK, or else of the first JDK 25, or else of a later one.
+     *
+     * @throws StartException if there is none
+     */
+    Path findJava(@Nullable String configuredHome) {
+        if (configuredHome != null) {
+            return configured(configuredHome);
+        }
+        List<Source> sources = sources();
+        return sources.stream()
+                .flatMap(source -> source.jdks().stream())
+                .filter(jdk -> jdk.version() >= REQUIRED)
+                .sorted(Comparator.comparingInt(Jdk::version))
+                .findFirst()
+                .orElseThrow(() -> new StartException(explain(sources), null))
+                .java();
+    }
+
+    private static Path configured(String home) {
+        Optional<Jdk> jdk = path(home).flatMap(JdkFinder::inPackage).findFirst();
+        if (jdk.isPresent() && jdk.get().version() >= REQUIRED) {
+            return jdk.get().java();
+        }
+        throw new StartException(
+                "The setting " + Launcher.JAVA_HOME + " (or " + Launcher.variable(Launcher.JAVA_HOME) + ") is " + home
+                        + ", which is " + jdk.map(old -> "Java " + old.version()).orElse("not a JDK")
+                        + ". Set it to the directory of a JDK " + REQUIRED
+                        + " (the one that contains bin/java), or remove it to let Nightjar search.",
+                null);
+    }
+
+    private List<Source> sources() {
+        List<Source> sources = new ArrayList<>();
+        sources.add(homes("this JVM", path(properties.getProperty("java.home"))));
+        sources.add(homes("JAVA_HOME", path(environment.get("JAVA_HOME"))));
+        sources.add(homes(
+                "JAVA_HOME_* (GitHub Actions)",
+                new TreeMap<>(environment)
+                        .entrySet().stream()
+                                .filter(variable -> variable.getKey().startsWith("JAVA_HOME_"))
+                                .sorted(Comparator.comparing(variable -> !isForThisCpu(variable.getKey())))
+                                .flatMap(variable -> path(variable.getValue()))));
+        Path user = Path.of(properties.getProperty("user.home", ""));
+        Path toolchains = user.resolve(".m2").resolve("toolchains.xml");
+        sources.add(homes(toolchains.toString(), toolchainHomes(toolchains)));
+        sources.add(homes("PATH", pathHomes()));
+        directories(user)
+                .distinct()
+                .forEach(directory -> sources.add(homes(directory.toString(), packages(directory))));
+        return sources;
+    }
+
+    private boolean isForThisCpu(String variable) {
+        boolean arm = variable.endsWith("ARM64") || variable.endsWith("AARCH64");
+        return arm == properties.getProperty("os.arch", "").equals("aarch64");
+    }
+
+    private Stream<Path> directories(Path user) {
+        return Stream.of(
+                        SYSTEM_DIRECTORIES.stream().map(root::resolve),
+                        USER_DIRECTORIES.stream().map(user::resolve),
+                        path(environment.get("SDKMAN_DIR")).map(sdkman -> sdkman.resolve("candidates/java")),
+                        path(environment.get("GRADLE_USER_HOME")).map(gradle -> gradle.resolve("jdks")),
+                        path(environment.get("ProgramFiles"))
+                                .flatMap(programs -> WINDOWS_VENDORS.stream().map(programs::resolve)))
+                .flatMap(paths -> paths);
+    }
+
+    /** The subdirectories, highest name first. Gradle unpacks an archive one level deeper. */
+    private static Stream<Path> packages(Path directory) {
+        return directory.endsWith("jdks")
+                ? children(directory).flatMap(child -> Stream.concat(Stream.of(child), children(child)))
+                : children(directory);
+    }
+
+    private static Stream<Path> children(Path directory) {
+        try (Stream<Path> children = Files.list(directory)) {
+            return children.sorted(Comparator.reverseOrder()).toList().stream();
+        } catch (IOException | UncheckedIOException missing) {
+            return Stream.empty();
+        }
+    }
+
+    private Stream<Path> toolchainHomes(Path file) {
+        return JDK_HOME.matcher(COMMENT.matcher(read(file)).replaceAll(""))
+                .results()
+                .map(home -> PLACEHOLDER
+                        .matcher(home.group(1).replace("&amp;", "&"))
+                        .replaceAll(placeholder -> Matcher.quoteReplacement(lookUp(placeholder.group(1)))))
+                .flatMap(JdkFinder::path);
+    }
+
+    private String lookUp(String placeholder) {
+        return placeholder.startsWith("env.")
+                ? environment.getOrDefault(placeholder.substring("env.".length()), "")
+                : properties.getProperty(placeholder, "");
+    }
+
+    private Stream<Path> pathHomes() {
+        String directories = environment.getOrDefault("PATH", environment.getOrDefault("Path", ""));
+        return Stream.of(directories.split(File.pathSeparator, -1))
+                .flatMap(JdkFinder::path)
+                .flatMap(bin -> executable(bin).stream())
+                .map(java -> java.resolve("../..").normalize());
+    }
+
+    private static Source homes(String name, Stream<Path> candidates) {
+        return new Source(name, candidates.flatMap(JdkFinder::inPackage).toList());
+    }
+
+    private static Stream<Jdk> inPackage(Path directory) {
+        return LAYOUTS.stream().map(directory::resolve).flatMap(home -> {
+            Matcher version = VERSION.matcher(read(home.resolve("release")));
+            return version.find()
+                    ? executable(home.resolve("bin")).map(java -> new Jdk(java, Integer.parseInt(version.group(1))))
+                            .stream()
+                    : Stream.empty();
+        });
+    }
+
+    private static Optional<Path> executable(Path bin) {
+        try {
+            for (Path java : List.of(bin.resolve("java"), bin.resolve("java.exe"))) {
+                if (Files.isRegularFile(java) && Files.isExecutable(java)) {
+                    return Optional.of(java.toRealPath());
+                }
+            }
+            return Optional.empty();
+        } catch (IOException unreadable) {
+            return Optional.empty();
+        }
+    }
+
+    private static String read(Path file) {
+        try {
+            return new String(Files.readAllBytes(file), StandardCharsets.UTF_8);
+        } catch (IOException missing) {
+            return "";
+        }
+    }
+
+    private static Stream<Path> path(@Nullable String text) {
+        try {
+            return text == null || text.isBlank() ? Stream.empty() : Stream.of(Path.of(text));
+        } catch (InvalidPathException malformed) {
+            return Stream.empty();
+        }
+    }
+
+    private String explain(List<Source> sources) {
+        String searched = sources.stream()
+                .map(source -> "  " + source.name() + ": " + versions(source))
+                .collect(Collectors.joining("\n"));
+        return """
+                Nightjar's server needs Java 25. The tests run on Java %s, so it has to run in a child process, \
+                but no JDK 25 was found. Your project can stay on its Java version.
+
+                Install a JDK 25 next to it, for example:
+                  SDKMAN:          sdk install java 25-tem
+                  Debian, Ubuntu:  apt-get install openjdk-25-jre-headless
+                  macOS:           brew install openjdk@25
+                  Windows:         winget install EclipseAdoptium.Temurin.25.JDK
+                  GitHub Actions:  list 25 before your own version in java-version of actions/setup-java
+
+                Or, if you have one in another place, do one of these:
+                  set the environment variable %s=/path/to/jdk-25
+                  pass -D%s=/path/to/jdk-25 to the test JVM, or set that in junit-platform.properties
+                  add it to ~/.m2/toolchains.xml
+
+                Searched:
+                %s""".formatted(
+                        properties.getProperty("java.specification.version"),
+                        Launcher.variable(Launcher.JAVA_HOME),
+                        Launcher.JAVA_HOME,
+                        searched);
+    }
+
+    private static String versions(Source source) {
+        return source.jdks().isEmpty()
+                ? "no JDK"
+                : source.jdks().stream()
+                        .map(jdk -> "Java " + jdk.version())
+                        .distinct()
+                        .collect(Collectors.joining(", "));
+    }
+}

@@ -1,0 +1,375 @@
+package dev.nightjar.junit.internal;
+
+import dev.nightjar.LeaseNotFoundException;
+import dev.nightjar.StartException;
+import dev.nightjar.Store;
+import dev.nightjar.embedded.InProcessStore;
+import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.security.CertificateMaker;
+import dev.nightjar.server.security.TlsFilesException;
+import dev.nightjar.testkit.ClusterSettings;
+import dev.nightjar.testkit.LocalCluster;
+import dev.nightjar.testkit.ReservedPorts;
+import dev.nightjar.testkit.WatchStreams;
+import java.time.LocalTime;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.time.temporal.ChronoUnit;
+import java.util.stream.Stream;
+
+/** A cluster in this JVM, on the test kit's {@link LocalCluster}. Needs Java 25. Thread-safe. */
+final class LocalBackend implements Backend {
+    private static final String COMPACTION_KEY = "nightjar-junit/compaction";
+    private static final Duration STORE_TIMEOUT = Duration.ofSeconds(30);
+    private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("HH:mm:ss.SSS");
+
+    /** Ports are reserved against other test JVMs, but any other program can still take one. */
+    private static final int MAX_START_ATTEMPTS = 3;
+
+    private final ClusterSpec spec;
+    private final LocalCluster cluster;
+    private final ReservedPorts ports;
+    private final LogTail log = new LogTail();
+    private final Members members;
+    private final Admin admin;
+    private final InProcessStore store;
+
+    /** The servers keep running, because other shutdown hooks, such as Spring's, may still need them. */
+    private final Thread shutdownHook;
+
+    private LocalBackend(ClusterSpec spec, LocalCluster cluster, ReservedPorts ports) {
+        this.spec = spec;
+        this.cluster = cluster;
+        this.ports = ports;
+        this.members = new Members(cluster, log);
+        String password = spec.rootPassword();
+        InProcessStore.Login login = password == null ? null : new InProcessStore.Login(ClusterSpec.ROOT, password);
+        this.admin = new Admin(members, login);
+        this.store = new InProcessStore(members::leaderServer, login, STORE_TIMEOUT);
+        this.shutdownHook = new Thread(() -> Directories.deleteOnExit(cluster.directory()), "nightjar-cleanup");
+    }
+
+    /** Starts a cluster, and waits until all members serve the seed. */
+    static Backend start(ClusterSpec spec) {
+        for (int attempt = 1; ; attempt++) {
+            LocalBackend backend = create(spec);
+            try {
+                backend.initialize();
+                return backend;
+            } catch (RuntimeException e) {
+                backend.close();
+                if (attempt == MAX_START_ATTEMPTS || !isPortInUse(e)) {
+                    throw e instanceof StartException
+                            ? e
+                            : new StartException("cannot set up the cluster: " + e.getMessage(), e);
+                }
+            }
+        }
+    }
+
+    private static boolean isPortInUse(RuntimeException failure) {
+        return String.valueOf(failure.getMessage()).toLowerCase(Locale.ROOT).contains("already in use");
+    }
+
+    private static LocalBackend create(ClusterSpec spec) {
+        ReservedPorts ports = new ReservedPorts();
+        Path directory = null;
+        try {
+            directory = Files.createTempDirectory("nightjar-junit").toAbsolutePath();
+            List<ClusterSettings.Place> places = Stream.generate(
+                            () -> new ClusterSettings.Place(ports.next(), ports.next()))
+                    .limit(spec.members())
+                    .toList();
+            ClusterSettings settings = new ClusterSettings(places, null, flags(spec, directory));
+            return new LocalBackend(spec, LocalCluster.create(settings, directory), ports);
+        } catch (IOException | StartFailure | TlsFilesException | IllegalStateException e) {
+            ports.close();
+            if (directory != null) {
+                Directories.delete(directory);
+            }
+            throw new StartException("cannot start the cluster: " + e.getMessage(), e);
+        }
+    }
+
+    private static Map<String, String> flags(ClusterSpec spec, Path directory) throws TlsFilesException {
+        Map<String, String> flags = new HashMap<>(Map.of("bcrypt-cost", "4"));
+        if (!spec.flags().containsKey("heartbeat-interval")) {
+            flags.put("heartbeat-interval", "50");
+            flags.put("election-timeout", "500");
+        }
+        if (spec.tls()) {
+            CertificateMaker.Pair pair = CertificateMaker.provide(
+                    directory, List.of("127.0.0.1", "localhost"), Instant.now().minus(1, ChronoUnit.DAYS), 1);
+            flags.put("cert-file", pair.certificate().toString());
+            flags.put("key-file", pair.key().toString());
+        }
+        flags.putAll(spec.flags());
+        return flags;
+    }
+
+    private void initialize() {
+        Runtime.getRuntime().addShutdownHook(shutdownHook);
+        members.all().forEach(members::beginStart);
+        members.awaitStarts();
+        seed();
+        String rootPassword = spec.rootPassword();
+        if (rootPassword != null) {
+            admin.enableAuth(rootPassword, spec.users());
+        }
+        admin.awaitCatchUp();
+    }
+
+    private void seed() {
+        Map<String, String> flags = spec.flags();
+        admin.putAll(spec.seed(), !flags.containsKey("max-txn-ops") && !flags.containsKey("max-request-bytes"));
+    }
+
+    /** Puts a control into the log, between the lines of the members. */
+    private void note(String control) {
+        log.add("test " + TIME.format(LocalTime.now(ZoneId.systemDefault())) + " " + control);
+    }
+
+    /** Waits for the members that a control has brought back into the quorum. */
+    private void awaitQuorum() {
+        members.awaitStarts();
+        admin.awaitCatchUp();
+    }
+
+    @Override
+    public List<String> endpoints() {
+        return cluster.endpoints();
+    }
+
+    @Override
+    public String caFile() {
+        if (!spec.tls()) {
+            throw new IllegalStateException("the cluster has no TLS; use @NightjarTest(tls = true) or tls()");
+        }
+        return cluster.directory().resolve("cert.pem").toString();
+    }
+
+    @Override
+    public Store store() {
+        return store;
+    }
+
+    @Override
+    public long put(String key, String value) {
+        return admin.put(key, value);
+    }
+
+    @Override
+    public @Nullable String get(String key) {
+        return admin.get(key).map(entry -> entry.getValue().toStringUtf8()).orElse(null);
+    }
+
+    @Override
+    public SortedMap<String, String> getPrefix(String prefix) {
+        SortedMap<String, String> entries = new TreeMap<>();
+        admin.getPrefix(prefix)
+                .forEach(entry -> entries.put(
+                        entry.getKey().toStringUtf8(), entry.getValue().toStringUtf8()));
+        return Collections.unmodifiableSortedMap(entries);
+    }
+
+    @Override
+    public boolean delete(String key) {
+        return admin.delete(key);
+    }
+
+    @Override
+    public long revision() {
+        return admin.revision();
+    }
+
+    @Override
+    public void reset() {
+        note("reset");
+        cluster.firewall().heal();
+        for (int index : members.all()) {
+            cluster.member(index).resume();
+            members.beginStart(index);
+        }
+        awaitQuorum();
+        releaseWatches();
+        admin.clearAlarms(type -> type != AlarmType.NOSPACE); // these block deletes
+        admin.leases().forEach(admin::revoke);
+        admin.deleteAll();
+        admin.reclaimSpace();
+        admin.clearAlarms(type -> true);
+        seed();
+        admin.awaitCatchUp();
+    }
+
+    @Override
+    public boolean isRunning(int member) {
+        return cluster.member(member).isRunning();
+    }
+
+    @Override
+    public void stop(int member) {
+        note("stop m" + member);
+        members.stop(member);
+    }
+
+    @Override
+    public void kill(int member) {
+        note("kill m" + member);
+        members.kill(member);
+    }
+
+    @Override
+    public void start(int member) {
+        note("start m" + member);
+        members.beginStart(member);
+        awaitQuorum();
+    }
+
+    @Override
+    public void pause(int member) {
+        note("pause m" + member);
+        members.pause(member);
+    }
+
+    @Override
+    public void resume(int member) {
+        note("resume m" + member);
+        cluster.member(member).resume();
+        awaitQuorum();
+    }
+
+    @Override
+    public void partition(List<Integer> side) {
+        note("partition " + side.stream().map(member -> "m" + member).toList());
+        members.partition(side);
+    }
+
+    @Override
+    public void heal() {
+        note("heal");
+        cluster.firewall().heal();
+        awaitQuorum();
+    }
+
+    @Override
+    public int leader() {
+        return admin.leader();
+    }
+
+    @Override
+    public void moveLeader(int target) {
+        note("move the leader to m" + target);
+        admin.moveLeader(target);
+        admin.awaitCatchUp();
+    }
+
+    @Override
+    public void expireLease(long id) {
+        note("expire lease " + Long.toHexString(id));
+        if (!admin.revoke(id)) {
+            throw new LeaseNotFoundException("etcdserver: requested lease not found", null);
+        }
+        admin.awaitCatchUp();
+    }
+
+    @Override
+    public void expireLeaseOf(String key) {
+        long lease = admin.get(key)
+                .orElseThrow(() -> new IllegalArgumentException("the key " + key + " does not exist"))
+                .getLease();
+        if (lease == 0) {
+            throw new IllegalArgumentException("the key " + key + " has no lease");
+        }
+        expireLease(lease);
+    }
+
+    @Override
+    public void advanceLeaseTime(Duration time) {
+        note("advance lease time by " + time);
+        admin.advanceLeaseTime(time);
+        admin.awaitCatchUp();
+    }
+
+    @Override
+    public void dropWatchStreams() {
+        note("drop watch streams");
+        watchStreams(members.responsive()).forEach(streams -> Poll.await("watch streams to end", streams.drop()));
+    }
+
+    @Override
+    public long compact() {
+        note("compact");
+        return admin.compact();
+    }
+
+    @Override
+    public long holdWatches() {
+        note("hold watch events back");
+        watchStreams(members.responsive()).forEach(WatchStreams::hold);
+        return admin.revision();
+    }
+
+    @Override
+    public long compactUnderWatchers(long delivered) {
+        note("compact under watchers");
+        if (admin.revision() < delivered + 2) {
+            admin.put(COMPACTION_KEY, "");
+            admin.delete(COMPACTION_KEY);
+        }
+        long revision = admin.compact();
+        for (int index : members.quorum()) {
+            Poll.await("watches to end", members.server(index).faultHooks().cancelWatchersAsCompacted());
+        }
+        return revision;
+    }
+
+    @Override
+    public void releaseWatches() {
+        for (int index : members.all()) {
+            WatchStreams streams = cluster.member(index).watchStreams();
+            if (streams != null) {
+                streams.release();
+            }
+        }
+    }
+
+    private List<WatchStreams> watchStreams(List<Integer> indexes) {
+        return indexes.stream()
+                .flatMap(index -> Stream.ofNullable(cluster.member(index).watchStreams()))
+                .toList();
+    }
+
+    @Override
+    public void raiseNoSpace() {
+        note("raise NOSPACE");
+        admin.raiseNoSpace();
+        admin.awaitCatchUp();
+    }
+
+    @Override
+    public void clearNoSpace() {
+        note("clear NOSPACE");
+        admin.clearAlarms(type -> type == AlarmType.NOSPACE);
+        admin.awaitCatchUp();
+    }
+
+    @Override
+    public List<String> log() {
+        return log.lines();
+    }
+
+    @Override
+    public void close() {
+        try {
+            members.close();
+            store.close();
+        } finally {
+            ports.close();
+        }
+        try {
+            Runtime.getRuntime().removeShutdownHook(shutdownHook);
+        } catch (IllegalStateException shuttingDown) {
+            // The hook runs, and finds nothing to delete.
+        }
+    }
+}
