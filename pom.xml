@@ -24,6 +24,7 @@
     <module>server</module>
     <module>launcher</module>
     <module>testkit</module>
+    <module>config/published</module>
     <module>embedded</module>
     <module>junit</module>
     <module>ctl</module>

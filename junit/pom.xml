@@ -5,8 +5,9 @@
 
   <parent>
     <groupId>dev.nightjar</groupId>
-    <artifactId>nightjar</artifactId>
+    <artifactId>nightjar-published</artifactId>
     <version>0.1.0-SNAPSHOT</version>
+    <relativePath>../config/published/pom.xml</relativePath>
   </parent>
 
   <artifactId>nightjar-junit</artifactId>
@@ -14,8 +15,7 @@
   <description>A JUnit 5 and 6 extension that runs etcd-compatible servers for tests, with fault injection.</description>
 
   <properties>
-    <!-- So that Java 17 and 21 can load the API. The server itself needs Java 25. -->
-    <maven.compiler.release>17</maven.compiler.release>
+    <nightjar.package>dev.nightjar.junit</nightjar.package>
   </properties>
 
   <dependencies>
@@ -24,13 +24,95 @@
       <artifactId>nightjar-embedded</artifactId>
     </dependency>
     <dependency>
-      <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-testkit</artifactId>
+      <groupId>ch.qos.logback</groupId>
+      <artifactId>logback-classic</artifactId>
+      <scope>test</scope>
     </dependency>
     <dependency>
-      <groupId>org.junit.jupiter</groupId>
-      <artifactId>junit-jupiter-api</artifactId>
-      <scope>provided</scope>
+      <groupId>io.etcd</groupId>
+      <artifactId>jetcd-core</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.junit.platform</groupId>
+      <artifactId>junit-platform-testkit</artifactId>
+      <scope>test</scope>
     </dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-shade-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>relocate</id>
+            <configuration>
+              <artifactSet>
+                <includes>
+                  <include>dev.nightjar:nightjar-testkit</include>
+                </includes>
+              </artifactSet>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <executions>
+          <execution>
+            <!-- The tests see what a user sees: the two shaded jars, and no JVM flags. -->
+            <id>default-test</id>
+            <phase>integration-test</phase>
+            <configuration>
+              <argLine combine.self="override"/>
+              <classesDirectory>${project.build.directory}/${project.build.finalName}.jar</classesDirectory>
+              <classpathDependencyExcludes>
+                <exclude>dev.nightjar:nightjar-api</exclude>
+                <exclude>dev.nightjar:nightjar-wire</exclude>
+                <exclude>dev.nightjar:nightjar-consensus</exclude>
+                <exclude>dev.nightjar:nightjar-core</exclude>
+                <exclude>dev.nightjar:nightjar-server</exclude>
+                <exclude>dev.nightjar:nightjar-testkit</exclude>
+                <exclude>dev.nightjar:nightjar-embedded:jar:unshaded:*</exclude>
+              </classpathDependencyExcludes>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
+
+  <profiles>
+    <profile>
+      <!-- Always active. Dependencies of a profile stay out of the published POM. -->
+      <id>bundled</id>
+      <activation>
+        <file>
+          <exists>pom.xml</exists>
+        </file>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>dev.nightjar</groupId>
+          <artifactId>nightjar-testkit</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.nightjar</groupId>
+          <artifactId>nightjar-embedded</artifactId>
+          <version>${project.version}</version>
+          <classifier>unshaded</classifier>
+          <scope>provided</scope>
+        </dependency>
+        <dependency>
+          <groupId>org.junit.jupiter</groupId>
+          <artifactId>junit-jupiter-api</artifactId>
+          <scope>provided</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
+
 </project>

@@ -42,6 +42,8 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-embedded</artifactId>
+      <version>${project.version}</version>
+      <classifier>unshaded</classifier>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -58,7 +58,16 @@ public final class EventLoops implements AutoCloseable {
 
     /** Loads what {@link #create} needs, which takes a while: for a thread beside the one that will make the loops. */
     public static void load() {
-        Epoll.isAvailable();
+        hasEpoll();
+    }
+
+    /** The embedded jar leaves out Netty's epoll classes, because loading native code needs a JVM flag. */
+    private static boolean hasEpoll() {
+        try {
+            return Epoll.isAvailable();
+        } catch (NoClassDefFoundError absent) {
+            return false;
+        }
     }
 
     /**
@@ -67,7 +76,7 @@ public final class EventLoops implements AutoCloseable {
      * @param loops number of threads, at least one
      */
     public static EventLoops create(int loops) {
-        return new EventLoops(loops, Epoll.isAvailable());
+        return new EventLoops(loops, hasEpoll());
     }
 
     /** Makes loops on NIO, as {@link #create} does where epoll is missing. */
