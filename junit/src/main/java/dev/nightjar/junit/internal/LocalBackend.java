@@ -1,4 +1,23 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
 package dev.nightjar.junit.internal;
+
+import dev.nightjar.api.etcdserverpb.AlarmType;
+import java.util.Collections;
+import java.time.Duration;
+import java.nio.file.Files;
+import java.util.HashMap;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import java.nio.file.Path;
+import java.util.SortedMap;
+import java.util.TreeMap;
 
 import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.StartException;
@@ -267,7 +286,7 @@ final class LocalBackend implements Backend {
     public void expireLease(long id) {
         note("expire lease " + Long.toHexString(id));
         if (!admin.revoke(id)) {
-            throw new LeaseNotFoundException("etcdserver: requested lease not found", null);
+            throw new LeaseNotFoundException("etcdserver: requested lease not found");
         }
         admin.awaitCatchUp();
     }

@@ -56,10 +56,10 @@ final class Protocol {
             return switch (type) {
                 case "IllegalArgumentException" -> new IllegalArgumentException(message, cause);
                 case "IllegalStateException" -> new IllegalStateException(message, cause);
-                case "AuthException" -> new AuthException(message, cause);
-                case "InvalidRequestException" -> new InvalidRequestException(message, cause);
-                case "LeaseNotFoundException" -> new LeaseNotFoundException(message, cause);
-                case "NoSpaceException" -> new NoSpaceException(message, cause);
+                case "AuthException" -> new AuthException(message);
+                case "InvalidRequestException" -> new InvalidRequestException(message);
+                case "LeaseNotFoundException" -> new LeaseNotFoundException(message);
+                case "NoSpaceException" -> new NoSpaceException(message);
                 case "StartException" -> new StartException(message, cause);
                 case "UnavailableException" -> new UnavailableException(message, cause);
                 default -> new NightjarException(message, cause);
