@@ -34,7 +34,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.LoggerFactory;
 
 /**
  * A JVM that runs {@link ChildMain}, seen from the test JVM. All clusters share it, and it lives until the test JVM ends,
@@ -101,7 +100,7 @@ final class ChildProcess {
             Thread errors = startDaemon("nightjar-child-stderr", child::readErrors);
             startDaemon("nightjar-child-stdout", () -> child.readResponses(errors));
             return child;
-        } catch (IOException | URISyntaxException e) {
+        } catch (IOException | URISyntaxException | ClassNotFoundException e) {
             if (directory != null) {
                 Directories.delete(directory);
             }
@@ -110,17 +109,18 @@ final class ChildProcess {
     }
 
     /**
-     * Only our jars, so that the project's logging set-up and service providers stay out of the child. In Nightjar's own
-     * build the server is not shaded into the embedded jar, and then the whole class path is needed.
+     * Only our jars, so that the project's logging set-up and service providers stay out of the child. When an IDE runs
+     * Nightjar's own tests there are no shaded jars, and the whole class path is needed.
      */
-    private static String classPath() throws URISyntaxException {
+    private static String classPath() throws URISyntaxException, ClassNotFoundException {
+        // Assembled at run time, because shading relocates string constants too.
+        Class<?> hostSlf4j = Class.forName(
+                String.join(".", "org", "slf4j", "LoggerFactory"), false, Nightjar.class.getClassLoader());
         Set<String> entries = new LinkedHashSet<>();
-        for (Class<?> type : List.of(ChildMain.class, Nightjar.class, LoggerFactory.class)) {
+        for (Class<?> type : List.of(ChildMain.class, Nightjar.class, hostSlf4j)) {
             entries.add(location(type).toString());
         }
-        // Assembled at run time, or shading would relocate this name too.
-        String unshaded = String.join("/", "dev", "nightjar", "server", "NightjarServer.class");
-        if (ChildMain.class.getResource("/" + unshaded) != null) {
+        if (Files.isDirectory(location(Nightjar.class))) {
             entries.add(System.getProperty("java.class.path"));
         }
         return String.join(File.pathSeparator, entries);
