@@ -272,9 +272,9 @@ public final class NightjarCluster implements AutoCloseable {
 
     /**
      * Makes all open watches miss some writes, and then fails them with etcd's "compacted" error, as it happens to a
-     * client that falls behind. The watches of a member outside the quorum are not canceled.
+     * client that falls behind. The watches of a member outside the quorum are not affected.
      *
-     * <p>Delivery stops, {@code missedWrites} runs, the history is compacted, and the watches are canceled. If {@code
+     * <p>Earlier writes are delivered. Then delivery stops, {@code missedWrites} runs, the history is compacted, and the watches are canceled. If {@code
      * missedWrites} makes fewer than two revisions, the key {@code nightjar-junit/compaction} is first written and
      * deleted, so that a client cannot resume from where it was either.
      *

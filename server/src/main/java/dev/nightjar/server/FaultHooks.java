@@ -59,6 +59,14 @@ public final class FaultHooks {
                 .toList();
     }
 
+    /** Finds out whether the watchers that keep up have been sent all events up to a revision. */
+    public CompletableFuture<Boolean> hasDispatched(long revision) {
+        return loops.stream()
+                .map(loop -> CompletableFuture.supplyAsync(() -> node.shardOf(loop).hasDispatched(revision), loop))
+                .reduce((first, second) -> first.thenCombine(second, Boolean::logicalAnd))
+                .orElseThrow();
+    }
+
     /**
      * Cancels all watchers of this member with the revision of the last compaction. A real compaction rarely does that,
      * because the watch engine keeps recent history for watchers that lag.

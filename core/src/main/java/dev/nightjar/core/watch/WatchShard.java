@@ -116,6 +116,11 @@ public final class WatchShard {
         return stream;
     }
 
+    /** Returns whether the synced watchers have been handed all events up to a revision. */
+    public boolean hasDispatched(long revision) {
+        return !active || (live.cursor() >= revision && live.isBetweenTurns());
+    }
+
     /** Cancels every watcher as if the last compaction had overtaken it. For fault injection. */
     public void cancelAllAsCompacted() {
         List<Watcher> watchers = new ArrayList<>();

@@ -59,6 +59,8 @@ final class Admin {
     /** A member that has lost a request in a partition does not respond at all, so reads are repeated early. */
     private static final Duration READ_TIMEOUT = Duration.ofSeconds(1);
 
+    private static final int MAX_ATTEMPTS = 5;
+
     private static final ByteString FIRST_KEY = ByteString.copyFrom(new byte[] {0});
 
     /** As the end of a range: no upper bound. */
@@ -84,16 +86,16 @@ final class Admin {
     }
 
     private <Q extends Message, R extends Message> R call(MethodDescriptor<Q, R> method, Q request) {
-        return Poll.forValue(method.getFullMethodName(), () -> {
+        for (int attempt = 1; ; attempt++) {
             try {
                 return leader.call(method, request);
             } catch (UnavailableException e) {
-                if (members.quorum().isEmpty()) {
+                if (attempt == MAX_ATTEMPTS) {
                     throw e;
                 }
-                return null;
+                leader();
             }
-        });
+        }
     }
 
     /** Returns the leader, once a quorum has confirmed it. */

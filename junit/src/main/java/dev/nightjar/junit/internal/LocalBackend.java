@@ -23,6 +23,7 @@ import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.StartException;
 import dev.nightjar.Store;
 import dev.nightjar.embedded.InProcessStore;
+import dev.nightjar.server.FaultHooks;
 import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.security.CertificateMaker;
 import dev.nightjar.server.security.TlsFilesException;
@@ -205,7 +206,7 @@ final class LocalBackend implements Backend {
     public void reset() {
         note("reset");
         cluster.firewall().heal();
-        for (int index : members.all()) {
+        for (int index : members.voters()) {
             cluster.member(index).resume();
             members.beginStart(index);
         }
@@ -324,7 +325,13 @@ final class LocalBackend implements Backend {
     @Override
     public long holdWatches() {
         note("hold watch events back");
-        watchStreams(members.responsive()).forEach(WatchStreams::hold);
+        long written = admin.revision();
+        admin.awaitCatchUp();
+        for (int index : members.quorum()) {
+            FaultHooks hooks = members.server(index).faultHooks();
+            Poll.until("earlier events to be sent", () -> Poll.await("an event loop", hooks.hasDispatched(written)));
+        }
+        watchStreams(members.quorum()).forEach(WatchStreams::hold);
         return admin.revision();
     }
 
@@ -344,12 +351,7 @@ final class LocalBackend implements Backend {
 
     @Override
     public void releaseWatches() {
-        for (int index : members.all()) {
-            WatchStreams streams = cluster.member(index).watchStreams();
-            if (streams != null) {
-                streams.release();
-            }
-        }
+        watchStreams(members.all()).forEach(WatchStreams::release);
     }
 
     private List<WatchStreams> watchStreams(List<Integer> indexes) {

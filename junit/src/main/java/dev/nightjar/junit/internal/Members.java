@@ -43,6 +43,13 @@ final class Members {
         return IntStream.range(0, count).boxed().toList();
     }
 
+    /** Returns the members that no test has removed from the cluster. */
+    List<Integer> voters() {
+        return all().stream()
+                .filter(index -> !cluster.member(index).isRemoved())
+                .toList();
+    }
+
     /** Begins to start a member that is down; {@link #awaitStarts} waits for it. */
     synchronized void beginStart(int index) {
         if (closed) {
@@ -175,11 +182,12 @@ final class Members {
         List<Integer> up = all().stream()
                 .filter(index -> isStarting(index) || isResponsive(index))
                 .toList();
+        int voters = voters().size();
         return up.stream()
                 .filter(index -> up.stream()
                                 .filter(other -> cluster.firewall().isOpen(index, other))
                                 .count()
-                        > count / 2)
+                        > voters / 2)
                 .toList();
     }
 

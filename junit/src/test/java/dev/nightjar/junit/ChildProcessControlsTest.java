@@ -1,0 +1,26 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.junit;
+
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+@Tag("full")
+class ChildProcessControlsTest extends ControlsContract {
+    @Override
+    NightjarCluster.Builder builder() {
+        return NightjarCluster.builder().childProcess();
+    }
+
+    @Test
+    void theStoreSaysThatItNeedsTheSameJvm() {
+        try (NightjarCluster cluster = builder().start()) {
+            assertThatThrownBy(cluster::store)
+                    .isInstanceOf(UnsupportedOperationException.class)
+                    .hasMessageContainingAll("same JVM", "Java 25");
+        }
+    }
+}

@@ -1,0 +1,390 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.junit;
+
+import java.util.concurrent.CompletableFuture;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.stream.IntStream;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.LeaseNotFoundException;
+import dev.nightjar.StartException;
+import dev.nightjar.UnavailableException;
+import io.etcd.jetcd.Client;
+import io.etcd.jetcd.ClientBuilder;
+import io.etcd.jetcd.common.exception.CompactedException;
+import io.etcd.jetcd.common.exception.ErrorCode;
+import io.etcd.jetcd.common.exception.EtcdException;
+import io.etcd.jetcd.options.GetOption;
+import io.etcd.jetcd.options.LeaseOption;
+import java.io.File;
+import java.net.ConnectException;
+import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.TestInstance;
+
+/** The controls as a network client sees them. The tests share one cluster, so each of them also tests the reset. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+abstract class ControlsContract {
+    private NightjarCluster cluster;
+
+    abstract NightjarCluster.Builder builder();
+
+    @BeforeAll
+    void start() {
+        cluster = builder().members(3).seed("seed", "value").start();
+    }
+
+    @BeforeEach
+    void reset() {
+        cluster.reset();
+    }
+
+    @AfterAll
+    void close() {
+        cluster.close();
+    }
+
+    private void assertOnEveryMember(String key, Optional<String> value) {
+        for (ClusterMember member : cluster.members()) {
+            try (Jetcd client = Jetcd.of(member)) {
+                assertThat(client.getLocally(key)).as("%s", member).isEqualTo(value);
+            }
+        }
+    }
+
+    @Test
+    void readsAndWritesWhatClientsSee() {
+        try (Jetcd client = Jetcd.of(cluster.leader())) {
+            client.put("ä/1", "one");
+            long revision = cluster.put("ä/2", "");
+            cluster.put("å", "after the prefix");
+
+            assertThat(client.getLocally("ä/2")).contains("");
+            assertThat(cluster.revision()).isEqualTo(revision + 1);
+            assertThat(cluster.getPrefix("ä")).isEqualTo(Map.of("ä/1", "one", "ä/2", ""));
+            assertThat(cluster.delete("ä/1")).isTrue();
+            assertThat(cluster.delete("ä/1")).isFalse();
+            assertThat(cluster.get("ä/1")).isEmpty();
+        }
+    }
+
+    @Test
+    void aKilledLeaderIsReplacedAndCatchesUpAtItsStart() {
+        ClusterMember old = cluster.leader();
+        URI endpoint = old.endpoint();
+        old.kill();
+
+        assertThat(old.isRunning()).isFalse();
+        assertThatThrownBy(() -> new Socket(endpoint.getHost(), endpoint.getPort()).close())
+                .isInstanceOf(ConnectException.class);
+        assertThat(cluster.leader()).isNotEqualTo(old);
+        cluster.put("missed", "yes");
+        old.start();
+
+        assertThat(old.endpoint()).isEqualTo(endpoint);
+        assertOnEveryMember("missed", Optional.of("yes"));
+    }
+
+    @Test
+    @Tag("full")
+    void membersCanBeStartedOneByOneAfterAllWereDown() {
+        cluster.put("durable", "yes");
+        cluster.members().forEach(ClusterMember::kill);
+        assertThatThrownBy(() -> cluster.get("durable"))
+                .isInstanceOf(UnavailableException.class)
+                .hasMessageContaining("no quorum: [m0 down, m1 down, m2 down]");
+
+        cluster.member(0).start();
+        assertThat(cluster.member(0).isRunning()).isFalse();
+        cluster.member(0).kill(); // cancels the start
+        cluster.member(0).start();
+        cluster.member(1).start();
+        assertThat(cluster.member(0).isRunning()).isTrue();
+        cluster.member(2).restart();
+
+        assertOnEveryMember("durable", Optional.of("yes"));
+    }
+
+    @Test
+    void aPausedMemberRespondsOnlyAfterItResumes() {
+        ClusterMember paused = cluster.leader();
+        try (Jetcd client = Jetcd.of(paused)) {
+            assertThat(client.getLocally("seed")).contains("value");
+            paused.pause();
+            CompletableFuture<Optional<String>> read = client.getLocallyAsync("seed");
+
+            assertThat(cluster.leader()).isNotEqualTo(paused);
+            cluster.put("meanwhile", "yes");
+            assertThat(read).isNotDone();
+            paused.resume();
+
+            assertThat(Jetcd.await(read)).contains("value");
+            assertThat(client.getLocally("meanwhile")).contains("yes");
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void anIsolatedLeaderIsStaleUntilThePartitionHeals() {
+        ClusterMember old = cluster.leader();
+        try (Jetcd client = Jetcd.of(old)) {
+            old.isolate();
+            cluster.put("majority", "yes");
+
+            assertThat(client.getLocally("majority")).isEmpty();
+            assertThatThrownBy(() -> cluster.moveLeader(old)).isInstanceOf(IllegalStateException.class);
+            cluster.partition(old, cluster.leader());
+            assertThatThrownBy(cluster::leader).hasMessageContaining("no quorum");
+            cluster.heal();
+
+            assertThat(client.getLocally("majority")).contains("yes");
+        }
+    }
+
+    @Test
+    void movesTheLeader() {
+        for (ClusterMember target : cluster.members()) {
+            cluster.moveLeader(target);
+            try (Jetcd client = Jetcd.of(target)) {
+                var status = Jetcd.await(client.client()
+                        .getMaintenanceClient()
+                        .statusMember(target.endpoint().toString()));
+                assertThat(status.getLeader()).isEqualTo(status.getHeader().getMemberId());
+            }
+        }
+    }
+
+    @Test
+    void expiresALease() throws InterruptedException {
+        try (Jetcd client = Jetcd.of(cluster)) {
+            long first = client.putLeased("lease/1", 600);
+            client.putLeased("lease/2", 600);
+            Jetcd.Events events = client.watch("lease/");
+
+            cluster.expireLease(first);
+            assertThat(cluster.getPrefix("lease/")).containsOnlyKeys("lease/2");
+            cluster.expireLeaseOf("lease/2");
+
+            assertThat(List.of(events.next(), events.next())).containsExactly("DELETE lease/1", "DELETE lease/2");
+            assertThatThrownBy(() -> cluster.expireLease(first)).isInstanceOf(LeaseNotFoundException.class);
+            assertThatThrownBy(() -> cluster.expireLeaseOf("seed")).isInstanceOf(IllegalArgumentException.class);
+        }
+    }
+
+    @Test
+    void advancedLeaseTimeEndsDueLeasesAndSurvivesAChangeOfLeader() {
+        try (Jetcd client = Jetcd.of(cluster)) {
+            client.putLeased("lease/short", 600);
+            client.putLeased("lease/long", 1000);
+            long renewed = client.putLeased("lease/renewed", 1000);
+
+            cluster.advanceLeaseTime(Duration.ofSeconds(600));
+            assertThat(cluster.getPrefix("lease/")).containsOnlyKeys("lease/long", "lease/renewed");
+            cluster.moveLeader(cluster.followers().get(0));
+            assertThat(Jetcd.await(client.client().getLeaseClient().keepAliveOnce(renewed))
+                            .getTTL())
+                    .isEqualTo(1000);
+            cluster.advanceLeaseTime(Duration.ofSeconds(500));
+
+            assertThat(cluster.getPrefix("lease/")).containsOnlyKeys("lease/renewed");
+            assertThat(Jetcd.await(client.client().getLeaseClient().timeToLive(renewed, LeaseOption.DEFAULT))
+                            .getTTL())
+                    .isBetween(400L, 501L);
+        }
+    }
+
+    @Test
+    void aDroppedWatchResumesWithoutAGap() throws InterruptedException {
+        try (Jetcd client = Jetcd.of(cluster)) {
+            Jetcd.Events events = client.watch("w/");
+            cluster.put("w/1", "");
+            assertThat(events.next()).isEqualTo("PUT w/1");
+
+            cluster.dropWatchStreams();
+            cluster.put("w/2", "");
+
+            assertThat(events.next())
+                    .isInstanceOfSatisfying(
+                            EtcdException.class,
+                            error -> assertThat(error.getErrorCode()).isEqualTo(ErrorCode.UNAVAILABLE));
+            assertThat(events.next()).isEqualTo("PUT w/2");
+        }
+    }
+
+    @Test
+    void compactionUnderWatchersFailsBusyAndIdleWatches() throws InterruptedException {
+        try (Jetcd client = Jetcd.of(cluster.followers().get(0))) {
+            Jetcd.Events busy = client.watch("w/");
+            Jetcd.Events idle = client.watch("idle/");
+
+            long revision = cluster.compactUnderWatchers(() -> client.put("w/missed", ""));
+
+            for (Jetcd.Events events : List.of(busy, idle)) {
+                assertThat(events.next())
+                        .isInstanceOfSatisfying(
+                                CompactedException.class,
+                                error -> assertThat(error.getCompactedRevision())
+                                        .isEqualTo(revision));
+            }
+            GetOption before = GetOption.builder().withRevision(revision - 1).build();
+            assertThatThrownBy(() -> Jetcd.await(client.client().getKVClient().get(Jetcd.bytes("seed"), before)))
+                    .hasMessageContaining("compacted");
+            assertThat(cluster.getPrefix("")).containsOnlyKeys("seed", "w/missed");
+            Jetcd.Events fresh = client.watch("w/");
+            cluster.put("w/later", "");
+            assertThat(fresh.next()).isEqualTo("PUT w/later");
+        }
+    }
+
+    @Test
+    void aWatchGetsEarlierWritesBeforeTheCompactedError() throws InterruptedException {
+        try (Jetcd client = Jetcd.of(cluster)) {
+            Jetcd.Events events = client.watch("w/");
+            cluster.put("w/1", "");
+
+            cluster.compactUnderWatchers();
+
+            assertThat(events.next()).isEqualTo("PUT w/1");
+            assertThat(events.next()).isInstanceOf(CompactedException.class);
+        }
+    }
+
+    @Test
+    void watchesContinueAfterAPlainCompactionAndAfterFailedMissedWrites() throws InterruptedException {
+        try (Jetcd client = Jetcd.of(cluster)) {
+            Jetcd.Events events = client.watch("w/");
+            assertThat(cluster.compact()).isEqualTo(cluster.compact());
+
+            assertThatThrownBy(() -> cluster.compactUnderWatchers(() -> {
+                        cluster.put("w/1", "");
+                        throw new ArithmeticException();
+                    }))
+                    .isInstanceOf(ArithmeticException.class);
+
+            assertThat(events.next()).isEqualTo("PUT w/1");
+        }
+    }
+
+    @Test
+    void raisesAndClearsNoSpace() {
+        try (Jetcd client = Jetcd.of(cluster)) {
+            cluster.raiseNoSpace();
+            assertThatThrownBy(() -> client.put("key", "")).hasMessageContaining("database space exceeded");
+            assertThat(client.getLocally("seed")).contains("value");
+
+            cluster.clearNoSpace();
+            client.put("key", "");
+        }
+    }
+
+    @Test
+    void resetUndoesDataAndFaults() throws InterruptedException {
+        List<URI> endpoints = cluster.endpoints();
+        List<ClusterMember> followers = cluster.followers();
+        try (Jetcd client = Jetcd.of(cluster.leader())) {
+            long lease = client.putLeased("leased", 600);
+            cluster.put("seed", "changed");
+            Jetcd.Events events = client.watch("seed");
+            cluster.raiseNoSpace();
+            followers.get(0).stop();
+            followers.get(1).pause();
+            followers.get(1).isolate();
+
+            cluster.reset();
+
+            assertThat(cluster.endpoints()).isEqualTo(endpoints);
+            assertThat(cluster.getPrefix("")).isEqualTo(Map.of("seed", "value"));
+            assertOnEveryMember("seed", Optional.of("value"));
+            assertThatThrownBy(() -> cluster.expireLease(lease)).isInstanceOf(LeaseNotFoundException.class);
+            assertThat(List.of(events.next(), events.next())).containsExactly("DELETE seed", "PUT seed");
+        }
+    }
+
+    @Test
+    void resetFreesAFullStore() {
+        try (NightjarCluster small = builder()
+                .flag("quota-backend-bytes", "1000000")
+                .seed("seed", "value")
+                .start()) {
+            String value = "x".repeat(100_000);
+            assertThatThrownBy(() -> IntStream.range(0, 100).forEach(i -> small.put("key", value)))
+                    .hasMessageContaining("database space exceeded");
+
+            small.reset();
+
+            small.put("key", value);
+            assertThat(small.getPrefix("")).containsOnlyKeys("key", "seed");
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void servesTlsAndAuthenticationAcrossARestart() throws Exception {
+        try (NightjarCluster secure = builder()
+                .tls()
+                .auth("secret")
+                .user("alice", "wonder", "app/")
+                .seed("app/seed", "value")
+                .start()) {
+            secure.member(0).restart();
+            secure.reset();
+            File ca = secure.caFile().toFile();
+            ClientBuilder tls = Client.builder().endpoints(secure.endpoints()).sslContext(ssl -> ssl.trustManager(ca));
+            try (Jetcd anonymous = new Jetcd(tls.copy());
+                    Jetcd root = new Jetcd(tls.copy().user(Jetcd.bytes("root")).password(Jetcd.bytes("secret")));
+                    Jetcd alice =
+                            new Jetcd(tls.copy().user(Jetcd.bytes("alice")).password(Jetcd.bytes("wonder")))) {
+                root.put("other", "");
+                assertThat(alice.getLocally("app/seed")).contains("value");
+                assertThatThrownBy(() -> alice.put("other", "")).hasMessageContaining("permission denied");
+                assertThatThrownBy(() -> anonymous.put("other", "")).hasMessageContaining("user name is empty");
+            }
+            HttpClient http =
+                    HttpClient.newBuilder().sslContext(secure.sslContext()).build();
+            HttpRequest version = HttpRequest.newBuilder(secure.endpoints().get(0).resolve("/version"))
+                    .build();
+            assertThat(http.send(version, HttpResponse.BodyHandlers.ofString()).body())
+                    .contains("etcdserver");
+        }
+    }
+
+    @Test
+    void seedsMoreThanOneTransactionHolds() {
+        Map<String, String> seed = new HashMap<>(Map.of("large", "x".repeat(1_400_000)));
+        IntStream.range(0, 300).forEach(i -> seed.put("key" + i, "y".repeat(i < 20 ? 200_000 : 1)));
+        try (NightjarCluster seeded = builder().seed(seed).start()) {
+            assertThat(seeded.getPrefix("").equals(seed)).isTrue();
+        }
+    }
+
+    @Test
+    void explainsMisuse() {
+        assertThatThrownBy(() -> builder().flag("--no-such-flag", "1").start())
+                .isInstanceOf(StartException.class)
+                .hasMessageContaining("no-such-flag");
+        assertThatThrownBy(() -> builder().flag("data-dir", "x")).isInstanceOf(IllegalArgumentException.class);
+        assertThatThrownBy(cluster::caFile).isInstanceOf(IllegalStateException.class);
+
+        NightjarCluster closed = builder().start();
+        closed.close();
+        closed.close();
+        assertThatThrownBy(closed::reset).hasMessageContaining("closed");
+        assertThatThrownBy(() -> cluster.moveLeader(closed.member(0))).isInstanceOf(IllegalArgumentException.class);
+    }
+}
