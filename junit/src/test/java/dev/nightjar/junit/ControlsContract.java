@@ -188,7 +188,7 @@ abstract class ControlsContract {
     }
 
     @Test
-    void advancedLeaseTimeEndsDueLeasesAndSurvivesAChangeOfLeader() {
+    void advancedLeaseTimeEndsDueLeasesAndSurvivesAChangeOfLeader() throws Exception {
         try (Jetcd client = Jetcd.of(cluster)) {
             client.putLeased("lease/short", 600);
             client.putLeased("lease/long", 1000);
@@ -197,9 +197,7 @@ abstract class ControlsContract {
             cluster.advanceLeaseTime(Duration.ofSeconds(600));
             assertThat(cluster.getPrefix("lease/")).containsOnlyKeys("lease/long", "lease/renewed");
             cluster.moveLeader(cluster.followers().get(0));
-            assertThat(Jetcd.await(client.client().getLeaseClient().keepAliveOnce(renewed))
-                            .getTTL())
-                    .isEqualTo(1000);
+            assertThat(renewOnce(renewed)).contains("\"TTL\":\"1000\"");
             cluster.advanceLeaseTime(Duration.ofSeconds(500));
 
             assertThat(cluster.getPrefix("lease/")).containsOnlyKeys("lease/renewed");
@@ -207,6 +205,17 @@ abstract class ControlsContract {
                             .getTTL())
                     .isBetween(400L, 501L);
         }
+    }
+
+    /** Over HTTP, because jetcd's keepAliveOnce sends a second renewal after it has returned. */
+    private String renewOnce(long lease) throws Exception {
+        HttpRequest request = HttpRequest.newBuilder(cluster.endpoints().get(0).resolve("/v3/lease/keepalive"))
+                .version(HttpClient.Version.HTTP_1_1)
+                .POST(HttpRequest.BodyPublishers.ofString("{\"ID\":\"" + lease + "\"}"))
+                .build();
+        return HttpClient.newHttpClient()
+                .send(request, HttpResponse.BodyHandlers.ofString())
+                .body();
     }
 
     @Test
