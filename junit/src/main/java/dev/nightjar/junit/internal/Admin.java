@@ -258,6 +258,7 @@ final class Admin {
                 new Rpc(() -> members.server(index), login, Poll.TIMEOUT)
                         .call(MaintenanceGrpc.getDefragmentMethod(), DefragmentRequest.getDefaultInstance());
             }
+            clearAlarms(type -> type == AlarmType.NOSPACE); // a client may have raised it again meanwhile
         }
     }
 
@@ -302,8 +303,7 @@ final class Admin {
         call(MaintenanceGrpc.getAlarmMethod(), request);
     }
 
-    /** Returns the raised alarms. */
-    List<AlarmMember> alarms() {
+    private List<AlarmMember> alarms() {
         return call(MaintenanceGrpc.getAlarmMethod(), AlarmRequest.getDefaultInstance())
                 .getAlarmsList();
     }

@@ -37,12 +37,14 @@ public final class ChildMain {
     private ChildMain() {}
 
     /** @param arguments the temporary directory of this process, which it deletes at the end */
-    public static void main(String[] arguments) throws IOException {
+    public static void main(String[] arguments) {
         System.setOut(System.err);
         ChildMain child = new ChildMain();
         Runtime.getRuntime().addShutdownHook(new Thread(() -> child.cleanUp(Path.of(arguments[0]))));
         try {
             child.serve();
+        } catch (IOException e) {
+            e.printStackTrace(System.err); // the parent reports it
         } finally {
             System.exit(0);
         }

@@ -205,18 +205,19 @@ final class LocalBackend implements Backend {
     @Override
     public void reset() {
         note("reset");
-        cluster.firewall().heal();
-        for (int index : members.voters()) {
-            cluster.member(index).resume();
-            members.beginStart(index);
+        if (!members.quorum().equals(members.voters())) {
+            cluster.firewall().heal();
+            for (int index : members.voters()) {
+                cluster.member(index).resume();
+                members.beginStart(index);
+            }
+            awaitQuorum();
         }
-        awaitQuorum();
         releaseWatches();
-        admin.clearAlarms(type -> type != AlarmType.NOSPACE); // these block deletes
+        admin.clearAlarms(type -> true);
         admin.leases().forEach(admin::revoke);
         admin.deleteAll();
         admin.reclaimSpace();
-        admin.clearAlarms(type -> true);
         seed();
         admin.awaitCatchUp();
     }

@@ -56,6 +56,7 @@ final class Protocol {
             return switch (type) {
                 case "IllegalArgumentException" -> new IllegalArgumentException(message, cause);
                 case "IllegalStateException" -> new IllegalStateException(message, cause);
+                case "NullPointerException" -> new NullPointerException(message);
                 case "AuthException" -> new AuthException(message);
                 case "InvalidRequestException" -> new InvalidRequestException(message);
                 case "LeaseNotFoundException" -> new LeaseNotFoundException(message);
