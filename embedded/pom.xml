@@ -55,6 +55,7 @@
           <execution>
             <id>relocate</id>
             <configuration>
+              <minimizeJar>true</minimizeJar>
               <artifactSet>
                 <excludes>
                   <!-- Native code -->

@@ -1,0 +1,32 @@
+package com.example;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.nightjar.Nightjar;
+import dev.nightjar.Store;
+import java.util.Map;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.Test;
+
+class LiveConfigTest {
+    @Test
+    void reloadsAfterEachChange() throws InterruptedException {
+        BlockingQueue<Map<String, String>> reloads = new LinkedBlockingQueue<>();
+        try (Nightjar server = Nightjar.builder().withoutClientPort().start()) {
+            Store store = server.store();
+            store.put("config/colour", "blue");
+
+            try (var _ = LiveConfig.follow(store, "config/", reloads::add)) {
+                assertEquals(Map.of("config/colour", "blue"), reloads.poll(30, SECONDS));
+
+                store.put("config/size", "10");
+                assertEquals(Map.of("config/colour", "blue", "config/size", "10"), reloads.poll(30, SECONDS));
+
+                store.delete("config/colour");
+                assertEquals(Map.of("config/size", "10"), reloads.poll(30, SECONDS));
+            }
+        }
+    }
+}
