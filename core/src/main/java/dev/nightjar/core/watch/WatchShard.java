@@ -116,6 +116,23 @@ public final class WatchShard {
         return stream;
     }
 
+    /** Returns whether the synced watchers have been handed all events up to a revision. */
+    public boolean hasDispatched(long revision) {
+        return !active || (live.cursor() >= revision && live.isBetweenTurns());
+    }
+
+    /** Cancels every watcher as if the last compaction had overtaken it. For fault injection. */
+    public void cancelAllAsCompacted() {
+        List<Watcher> watchers = new ArrayList<>();
+        streams.forEach(stream -> stream.watchers().forEach(watchers::add));
+        for (Watcher watcher : watchers) {
+            if (!watcher.stream.isClosed()) {
+                watcher.stream.cancelCompacted(watcher, source.compactedRevision());
+            }
+        }
+        endTask();
+    }
+
     /** Stops for good without a word to any stream. */
     public void close() {
         closed = true;
