@@ -55,6 +55,7 @@
           <execution>
             <id>relocate</id>
             <configuration>
+              <!-- Drops library classes that nothing refers to. JarContentsTest checks that none is needed. -->
               <minimizeJar>true</minimizeJar>
               <artifactSet>
                 <excludes>

@@ -88,7 +88,72 @@
     </dependency>
   </dependencies>
 
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>default-test</id>
+            <configuration>
+              <excludedGroups>${nightjar.excludedTags},packaged</excludedGroups>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
+
   <profiles>
+    <profile>
+      <!-- Tests of the published jars, which do not exist yet in the phase "test". Off in the quick tier. -->
+      <id>packaged</id>
+      <activation>
+        <activeByDefault>true</activeByDefault>
+      </activation>
+      <dependencies>
+        <dependency>
+          <!-- Only orders the build. -->
+          <groupId>dev.nightjar</groupId>
+          <artifactId>nightjar-junit</artifactId>
+          <version>${project.version}</version>
+          <type>pom</type>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>*</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+      </dependencies>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>packaged</id>
+                <phase>integration-test</phase>
+                <goals>
+                  <goal>test</goal>
+                </goals>
+                <configuration>
+                  <groups>packaged</groups>
+                  <systemPropertyVariables>
+                    <nightjar.version>${project.version}</nightjar.version>
+                    <nightjar.maven.repository>${settings.localRepository}</nightjar.maven.repository>
+                    <nightjar.maven.settings>${session.request.userSettingsFile}</nightjar.maven.settings>
+                  </systemPropertyVariables>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <profile>
       <!-- Nearly all tests here start servers or foreign clients, so the quick tier names the exceptions. -->
       <id>quick</id>

@@ -67,6 +67,17 @@
                     <pattern>^((jraft|slf4j|otel)\.[a-z][\w.-]*|prometheus\.(properties|config)|PROMETHEUS_CONFIG|io_prometheus)$</pattern>
                     <shadedPattern>dev.nightjar.internal.$1</shadedPattern>
                   </relocation>
+                  <!-- Optional libraries that ours would use if the host had them. Relocated, they are never found. -->
+                  <relocation>
+                    <rawString>true</rawString>
+                    <pattern>^(org([./])(apache[./](log4j|logging)|bouncycastle|conscrypt|jctools|objectweb|rocksdb))</pattern>
+                    <shadedPattern>dev$2nightjar$2internal$2$1</shadedPattern>
+                  </relocation>
+                  <relocation>
+                    <rawString>true</rawString>
+                    <pattern>^(com([./])(aayushatharva|github[./]luben|jcraft))</pattern>
+                    <shadedPattern>dev$2nightjar$2internal$2$1</shadedPattern>
+                  </relocation>
                   <relocation>
                     <pattern>dev.nightjar.api.</pattern>
                     <shadedPattern>dev.nightjar.internal.api.</shadedPattern>

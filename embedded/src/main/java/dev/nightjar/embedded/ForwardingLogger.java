@@ -31,9 +31,9 @@ final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEven
             Pattern.compile("dev\\.nightjar\\.(?:internal\\.)?((?:wire|consensus|core|server|embedded|testkit|junit)\\..*)");
     private static final Pattern NEEDLESSLY_QUOTED = Pattern.compile("\"[^\\s\"\\\\=]+\"");
 
-    /** JRaft logs this error when a leader steps down before its first entry is committed, which loses nothing. */
-    private static final String EARLY_STEP_DOWN =
-            "Fail to run ConfigurationChangeDone, status: Status[EPERM<1008>: Leader stepped down].";
+    /** JRaft's warnings and errors for late votes and overlapping elections, which are routine and lose nothing. */
+    private static final Pattern ROUTINE = Pattern.compile("received invalid (Pre|Request)VoteResponse"
+            + "|ConfigurationChangeDone, status: Status\\[EPERM<1008>: Leader stepped down]");
 
     private final HostLogger host;
     private final boolean library;
@@ -80,7 +80,7 @@ final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEven
             separator = " ";
         }
         String message = line.toString();
-        System.Logger.Level level = message.equals(EARLY_STEP_DOWN) ? System.Logger.Level.TRACE : hostLevel(original);
+        System.Logger.Level level = library && ROUTINE.matcher(message).find() ? System.Logger.Level.TRACE : hostLevel(original);
         Throwable thrown = cause == null ? formatted.getThrowable() : cause;
         host.log(level, message, thrown);
         ServerLog.add(level, message, thrown);

@@ -26,6 +26,8 @@ final class TimedStart {
         CompletableFuture<NightjarServer> result = new CompletableFuture<>();
         Thread starter = new Thread(() -> run(config, result), "nightjar-start");
         starter.setDaemon(true);
+        // JRaft finds its services through this loader. The caller's may not see us, as in a Spring Boot jar.
+        starter.setContextClassLoader(TimedStart.class.getClassLoader());
         starter.start();
 
         boolean interrupted = false;

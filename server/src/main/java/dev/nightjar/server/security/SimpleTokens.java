@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -37,6 +38,7 @@ final class SimpleTokens implements Tokens {
     private final LongSupplier nanoTime;
     private final long ttlNanos;
     private final Map<String, Login> logins = new ConcurrentHashMap<>();
+    private final AtomicBoolean warned = new AtomicBoolean();
 
     private static final class Login {
         private final String user;
@@ -52,7 +54,6 @@ final class SimpleTokens implements Tokens {
         this.random = random;
         this.nanoTime = nanoTime;
         this.ttlNanos = ttl.toNanos();
-        LOG.warn("simple token is not cryptographically signed");
     }
 
     @Override
@@ -62,6 +63,10 @@ final class SimpleTokens implements Tokens {
 
     @Override
     public String newPrefix() {
+        // At the first login, because a server without authentication has no tokens to warn of.
+        if (!warned.getAndSet(true)) {
+            LOG.warn("simple token is not cryptographically signed");
+        }
         SecureRandom chance = random.get();
         StringBuilder prefix = new StringBuilder(PREFIX_LETTERS);
         for (int i = 0; i < PREFIX_LETTERS; i++) {

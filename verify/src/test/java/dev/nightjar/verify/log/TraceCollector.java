@@ -24,17 +24,17 @@ import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /** Takes traces as OTLP has them, over gRPC, and keeps their spans. Any thread. */
-final class TraceCollector implements AutoCloseable {
+public final class TraceCollector implements AutoCloseable {
     private static final String SERVICE = "opentelemetry.proto.collector.trace.v1.TraceService";
 
     /** A span; ids in hexadecimal, {@code parent} empty for none, {@code kind} 2 for a server's. */
-    record Span(String name, String trace, String id, String parent, long kind, Map<String, String> attributes) {}
+    public record Span(String name, String trace, String id, String parent, long kind, Map<String, String> attributes) {}
 
     private final List<Span> spans = new CopyOnWriteArrayList<>();
     private final List<Map<String, String>> senders = new CopyOnWriteArrayList<>();
     private final Server server;
 
-    TraceCollector() throws IOException {
+    public TraceCollector() throws IOException {
         MethodDescriptor<byte[], byte[]> export = MethodDescriptor.<byte[], byte[]>newBuilder()
                 .setType(MethodDescriptor.MethodType.UNARY)
                 .setFullMethodName(MethodDescriptor.generateFullMethodName(SERVICE, "Export"))
@@ -53,11 +53,11 @@ final class TraceCollector implements AutoCloseable {
                 .start();
     }
 
-    String address() {
+    public String address() {
         return "127.0.0.1:" + server.getPort();
     }
 
-    List<Span> spans() {
+    public List<Span> spans() {
         return List.copyOf(spans);
     }
 

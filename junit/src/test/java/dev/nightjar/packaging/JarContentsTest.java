@@ -1,0 +1,161 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.packaging;
+
+import org.junit.jupiter.api.BeforeAll;
+import java.util.Collections;
+import org.junit.jupiter.params.provider.CsvSource;
+import java.nio.file.Files;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.params.ParameterizedTest;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+import java.util.Set;
+import java.nio.charset.StandardCharsets;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import java.util.TreeSet;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.Nightjar;
+import java.net.URI;
+import dev.nightjar.junit.NightjarTest;
+import java.lang.module.ModuleFinder;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipFile;
+import java.util.TreeMap;
+
+/** Nothing in the published jars may collide with a host's libraries or depend on them. */
+class JarContentsTest {
+    private static final String INTERNAL = "dev/nightjar/internal/";
+    private static final Path EMBEDDED = jarOf(Nightjar.class);
+    private static final Path JUNIT = jarOf(NightjarTest.class);
+
+    /** The constant pools of both jars, by class name. */
+    private static final Map<String, ConstantPool> CLASSES = new TreeMap<>();
+
+    private static Path jarOf(Class<?> type) {
+        return Path.of(URI.create(type.getProtectionDomain().getCodeSource().getLocation().toString()));
+    }
+
+    @BeforeAll
+    static void readClasses() throws IOException {
+        for (Path jar : List.of(EMBEDDED, JUNIT)) {
+            try (ZipFile zip = new ZipFile(jar.toFile())) {
+                for (ZipEntry entry : Collections.list(zip.entries())) {
+                    if (entry.getName().endsWith(".class")) {
+                        ConstantPool pool = ConstantPool.parse(zip.getInputStream(entry).readAllBytes());
+                        assertThat(CLASSES.put(entry.getName().replace(".class", ""), pool)).as(entry.getName()).isNull();
+                    }
+                }
+            }
+        }
+    }
+
+    private static List<String> files(Path jar) throws IOException {
+        try (ZipFile zip = new ZipFile(jar.toFile())) {
+            return zip.stream().filter(entry -> !entry.isDirectory()).map(ZipEntry::getName).toList();
+        }
+    }
+
+    private static String text(Path jar, String name) throws IOException {
+        try (ZipFile zip = new ZipFile(jar.toFile())) {
+            return new String(zip.getInputStream(zip.getEntry(name)).readAllBytes(), StandardCharsets.UTF_8);
+        }
+    }
+
+    @Test
+    void the_embedded_jar_has_one_public_package_and_no_foreign_names() throws IOException {
+        assertThat(files(EMBEDDED))
+                .filteredOn(name -> !name.matches("dev/nightjar/(internal/.*|[^/]*)\\.class"))
+                .filteredOn(name -> !name.startsWith("META-INF/services/dev.nightjar.internal."))
+                .containsExactlyInAnyOrder("META-INF/MANIFEST.MF", "META-INF/LICENSE", "META-INF/NOTICE");
+        assertThat(files(EMBEDDED))
+                .filteredOn(name -> name.matches(".*/(testkit|launcher|junit|logback|epoll|tcnative)/.*"))
+                .isEmpty();
+    }
+
+    @Test
+    void the_junit_jar_adds_only_its_own_classes_and_the_test_kit() throws IOException {
+        assertThat(files(JUNIT))
+                .contains(INTERNAL + "testkit/LocalCluster.class")
+                .filteredOn(name -> !name.matches("dev/nightjar/(junit|internal/testkit)/.*"))
+                .containsExactlyInAnyOrder("META-INF/MANIFEST.MF", "META-INF/LICENSE");
+    }
+
+    @Test
+    void classes_refer_only_to_the_jdk_slf4j_and_junit() {
+        Set<String> foreign = new TreeSet<>();
+        CLASSES.forEach((name, pool) -> pool.classes().stream()
+                .filter(type -> !type.matches("(dev/nightjar|java|javax|jdk|sun|com/sun)/.*|\\[.*"))
+                .filter(type -> !type.startsWith("org/jetbrains/annotations/"))
+                .filter(type -> !(name.startsWith("dev/nightjar/junit/") && type.matches("org/(junit|opentest4j)/.*")))
+                .forEach(foreign::add));
+        // Both are in SLF4J 1.7 too.
+        assertThat(foreign).containsExactly("org/slf4j/Logger", "org/slf4j/LoggerFactory");
+    }
+
+    @Test
+    void nothing_logs_through_the_hosts_java_util_logging() {
+        assertThat(CLASSES.keySet())
+                .filteredOn(name -> CLASSES.get(name).classes().contains("java/util/logging/Logger"))
+                .containsExactly(INTERNAL + "log/JulLogger");
+    }
+
+    /** The original libraries are on the class path, which tells a dropped class from one that never existed. */
+    @Test
+    void no_class_that_is_linked_or_loaded_by_name_was_dropped() {
+        Set<String> dropped = new TreeSet<>();
+        for (ConstantPool pool : CLASSES.values()) {
+            Stream.concat(pool.classes().stream(), pool.strings().stream().map(text -> text.replace('.', '/')))
+                    .filter(type -> type.startsWith(INTERNAL) && !CLASSES.containsKey(type))
+                    .map(type -> type.substring(INTERNAL.length()))
+                    .filter(type -> ClassLoader.getSystemResource(type + ".class") != null)
+                    .forEach(dropped::add);
+        }
+        assertThat(dropped)
+                .filteredOn(type -> !type.matches(".*/(epoll|tcnative|annotations)/.*"))
+                // The libraries work without these.
+                .filteredOn(type -> !type.matches(".*/(JavaTimeTypeAdapters|JndiResourceResolverFactory)"))
+                .isEmpty();
+    }
+
+    @Test
+    void the_notice_names_every_library() throws IOException {
+        List<String> named = Pattern.compile("\\[([a-z0-9.]+)]")
+                .matcher(text(EMBEDDED, "META-INF/NOTICE"))
+                .results()
+                .map(found -> INTERNAL + found.group(1).replace('.', '/') + "/")
+                .toList();
+        assertThat(CLASSES.keySet())
+                .filteredOn(name -> name.matches(INTERNAL + "(?!api|wire|consensus|core|server|embedded|log|testkit).*"))
+                .isNotEmpty()
+                .filteredOn(name -> named.stream().noneMatch(name::startsWith))
+                .isEmpty();
+    }
+
+    /** Deriving a module also checks that each service provider is in the jar. */
+    @Test
+    void the_jars_are_automatic_modules() {
+        assertThat(ModuleFinder.of(EMBEDDED, JUNIT).findAll())
+                .extracting(module -> module.descriptor().name())
+                .containsExactlyInAnyOrder("dev.nightjar", "dev.nightjar.junit");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"embedded, slf4j-api", "junit, nightjar-embedded"})
+    void the_published_pom_has_one_dependency_and_what_maven_central_requires(String module, String dependency)
+            throws IOException {
+        String pom = Files.readString(Path.of("..", module, "target", "published-pom.xml"));
+
+        assertThat(Pattern.compile("<artifactId>(.*)</artifactId>").matcher(pom).results().map(found -> found.group(1)))
+                .containsExactly("nightjar-" + module, dependency);
+        assertThat(pom)
+                .contains("<name>", "<description>", "<url>", "<license>", "<developer>", "<connection>")
+                .doesNotContain("<parent>", "<classifier>", "${");
+    }
+}

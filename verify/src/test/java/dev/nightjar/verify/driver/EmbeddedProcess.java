@@ -1,0 +1,60 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.driver;
+
+import java.io.File;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.spi.ToolProvider;
+import java.util.stream.Collectors;
+
+/**
+ * A server from the shaded jar, in an application that has only that jar, SLF4J and an unconfigured Logback on its module
+ * path. Owned by the test's thread.
+ */
+public final class EmbeddedProcess extends ServerUnderTest {
+    private static final Path SOURCES = ToolCache.module().resolve("src/test/resources/host");
+
+    public EmbeddedProcess(Path directory, List<String> flags) {
+        super(directory, flags);
+    }
+
+    @Override
+    List<String> program() {
+        String libraries = NightjarProcess.classPath().stream()
+                .filter(jar -> jar.getFileName().toString().matches("(slf4j-api|logback-core|logback-classic)-.*"))
+                .map(Path::toString)
+                .collect(Collectors.joining(
+                        File.pathSeparator, PublishedArtifacts.jar("embedded") + File.pathSeparator, ""));
+        List<Path> sources = List.of(SOURCES.resolve("module-info.java"), SOURCES.resolve("host/Host.java"));
+        Path host = ToolCache.get("host", sources, classes -> compile(sources, libraries, classes));
+
+        List<String> command = new ArrayList<>();
+        command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+        command.add("-XX:TieredStopAtLevel=1");
+        command.addAll(javaOptions());
+        command.addAll(List.of("-p", host + File.pathSeparator + libraries, "-m", "host/host.Host"));
+        return command;
+    }
+
+    private static void compile(List<Path> sources, String modulePath, Path classes) {
+        List<String> arguments = new ArrayList<>(List.of("-p", modulePath, "-d", classes.toString()));
+        sources.forEach(source -> arguments.add(source.toString()));
+        ToolProvider javac = ToolProvider.findFirst("javac").orElseThrow();
+        if (javac.run(System.out, System.err, arguments.toArray(String[]::new)) != 0) {
+            throw new AssertionError("cannot compile " + sources);
+        }
+    }
+
+    @Override
+    public void settleMemory() {}
+
+    @Override
+    public OptionalLong liveHeapBytes() {
+        return OptionalLong.empty();
+    }
+}

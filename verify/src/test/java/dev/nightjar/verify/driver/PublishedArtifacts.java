@@ -1,0 +1,33 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.driver;
+
+import java.nio.file.Path;
+import java.util.Objects;
+
+/** The files that this build would publish. They exist for tests with the tag {@value #TAG}; see verify/pom.xml. */
+public final class PublishedArtifacts {
+    public static final String TAG = "packaged";
+
+    private PublishedArtifacts() {}
+
+    public static String version() {
+        return Objects.requireNonNull(System.getProperty("nightjar.version"), "run this test with ./mvnw verify");
+    }
+
+    /** @param module {@code embedded} or {@code junit} */
+    public static Path jar(String module) {
+        return target(module).resolve("nightjar-" + module + "-" + version() + ".jar");
+    }
+
+    /** @param module {@code embedded} or {@code junit} */
+    public static Path pom(String module) {
+        return target(module).resolve("published-pom.xml");
+    }
+
+    private static Path target(String module) {
+        return ToolCache.module().resolveSibling(module).resolve("target");
+    }
+}

@@ -1,0 +1,59 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.layering;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.nio.file.Files;
+import java.io.IOException;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+import static org.assertj.core.api.Assertions.assertThat;
+
+/** A code block after a comment {@code <!-- from examples/PATH -->} is an excerpt of that file, so it is known to work. */
+class SnippetsTest {
+    private static final Path ROOT = Path.of("..");
+    private static final Pattern MARKER = Pattern.compile("<!-- from (examples/\\S+) -->(?:\\s*```\\w*\\R(.*?)```)?", Pattern.DOTALL);
+
+    @Test
+    void the_snippets_of_the_documentation_are_in_the_examples() throws IOException {
+        List<String> stale = new ArrayList<>(staleSnippets(Files.readString(ROOT.resolve("README.md"))));
+        try (var pages = Files.newDirectoryStream(ROOT.resolve("docs/java"), "*.md")) {
+            for (Path page : pages) {
+                stale.addAll(staleSnippets(Files.readString(page)));
+            }
+        }
+        assertThat(stale).isEmpty();
+    }
+
+    @Test
+    void a_changed_or_missing_snippet_is_found_and_indentation_is_ignored() throws IOException {
+        String marker = "<!-- from examples/java-17/pom.xml -->\n";
+        String snippet = marker + "```xml\n<groupId>com.example</groupId>\n<artifactId>java-17</artifactId>\n```\n";
+
+        assertThat(staleSnippets(snippet)).isEmpty();
+        assertThat(staleSnippets(snippet.replace("com.example", "org.example"))).hasSize(1);
+        assertThat(staleSnippets(marker + "Text.")).hasSize(1);
+    }
+
+    private static List<String> staleSnippets(String page) throws IOException {
+        List<String> stale = new ArrayList<>();
+        for (Matcher found = MARKER.matcher(page); found.find(); ) {
+            String snippet = found.group(2);
+            String source = Files.readString(ROOT.resolve(found.group(1)));
+            if (snippet == null || Collections.indexOfSubList(lines(source), lines(snippet)) < 0) {
+                stale.add(found.group());
+            }
+        }
+        return stale;
+    }
+
+    private static List<String> lines(String text) {
+        return text.lines().map(String::strip).filter(line -> !line.isEmpty()).toList();
+    }
+}

@@ -1,0 +1,202 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.packaging;
+
+import dev.nightjar.verify.driver.Accounts;
+import org.junit.jupiter.api.AfterEach;
+import dev.nightjar.verify.driver.ApiClient;
+import java.util.ArrayList;
+import com.google.protobuf.ByteString;
+import io.grpc.CallOptions;
+import dev.nightjar.verify.driver.CertificateFiles;
+import io.grpc.stub.ClientCalls;
+import java.time.Duration;
+import java.nio.file.Files;
+import io.grpc.netty.GrpcSslContexts;
+import java.io.IOException;
+import java.util.List;
+import java.nio.file.Path;
+import dev.nightjar.verify.driver.Ports;
+import dev.nightjar.verify.driver.ServerHttp;
+import dev.nightjar.verify.driver.ServerUnderTest;
+import io.netty.handler.ssl.SslContext;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.Test;
+import java.io.UncheckedIOException;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.DescriptorProtos.FileDescriptorProto;
+import dev.nightjar.api.etcdserverpb.MemberAddRequest;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.verify.driver.EmbeddedProcess;
+import dev.nightjar.verify.driver.PublishedArtifacts;
+import dev.nightjar.verify.log.TraceCollector;
+import io.grpc.reflection.v1.ServerReflectionGrpc;
+import io.grpc.reflection.v1.ServerReflectionRequest;
+import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
+import io.grpc.MethodDescriptor;
+
+/** Uses each feature that needs a library of its own, because relocation and minimization can break any of them. */
+@Tag(PublishedArtifacts.TAG)
+class ShadedServerTest {
+    private static final Duration LIMIT = ServerUnderTest.START_LIMIT;
+
+    @TempDir
+    Path directory;
+
+    private final List<ServerUnderTest> servers = new ArrayList<>();
+
+    @AfterEach
+    void nothing_failed_to_link() {
+        servers.forEach(ServerUnderTest::close);
+        for (ServerUnderTest server : servers) {
+            assertThat(server.output().lines())
+                    .noneMatch(line -> line.matches(".*(NoClassDefFound|ClassNotFound|NoSuchMethod|ServiceConfig).*"));
+        }
+    }
+
+    private ServerUnderTest embedded(String... flags) {
+        ServerUnderTest server = new EmbeddedProcess(directory.resolve("server" + servers.size()), List.of(flags));
+        servers.add(server);
+        return server;
+    }
+
+    @Test
+    void the_log_is_short_and_settings_for_the_hosts_libraries_have_no_effect() throws IOException {
+        Path prometheus = Files.writeString(directory.resolve("p"), "io.prometheus.metrics.exemplars_enabled=bad");
+        ServerUnderTest server = embedded(
+                "-Dslf4j.provider=ch.qos.logback.classic.spi.LogbackServiceProvider",
+                "-Dprometheus.config=" + prometheus,
+                "-Dio.prometheus.metrics.histogram_native_initial_schema=bad",
+                "-Dio.netty.maxDirectMemory=1",
+                "-Dio.opentelemetry.context.contextStorageProvider=bad");
+        server.start();
+        try (ApiClient api = new ApiClient(server.endpoint())) {
+            assertThat(api.put("a", "1")).isEqualTo(2);
+        }
+        var _ = server.terminate();
+
+        // SLF4J notes the property itself, and a busy machine is warned of slow requests.
+        assertThat(server.output().lines())
+                .filteredOn(line -> !line.startsWith("SLF4J(I)") && !line.equals(ServerUnderTest.READY))
+                .filteredOn(line -> !line.contains(" took too long") && !line.contains(" -- slow "))
+                .hasSizeLessThan(25)
+                .allMatch(line -> line.matches("\\S+ \\[.*] (INFO|DEBUG) dev\\.nightjar\\.(?!internal).*"))
+                .anyMatch(line -> line.contains("opened backend db: path=" + server.dataDirectory()));
+    }
+
+    @Test
+    void gateway_metrics_profiles_reflection_and_tracing_work() throws IOException {
+        try (TraceCollector collector = new TraceCollector()) {
+            ServerUnderTest server = embedded(
+                    "--enable-pprof=true",
+                    "--enable-distributed-tracing=true",
+                    "--distributed-tracing-address=" + collector.address(),
+                    "--distributed-tracing-sampling-rate=1000000");
+            server.start();
+            try (ApiClient api = new ApiClient(server.endpoint())) {
+                var _ = api.put("a", "1");
+                assertThat(describe(api, "etcdserverpb.KV"))
+                        .isEqualTo(RangeRequest.getDescriptor().getFile().toProto());
+            }
+            assertThat(ServerHttp.send(server.endpoint(), "POST", "/v3/kv/range", "{\"key\":\"YQ==\"}")
+                            .body())
+                    .contains("\"value\":\"MQ==\"");
+            assertThat(ServerHttp.metric(server, "etcd_mvcc_put_total")).isEqualTo(1);
+            for (String path : List.of("/health", "/version", "/debug/vars", "/debug/pprof/profile?seconds=1")) {
+                assertThat(ServerHttp.get(server, path).statusCode()).as(path).isEqualTo(200);
+            }
+            var _ = server.terminate();
+
+            assertThat(collector.spans()).anyMatch(span -> span.name().equals("etcdserverpb.KV/Put"));
+        }
+    }
+
+    private static FileDescriptorProto describe(ApiClient api, String symbol) throws IOException {
+        var method = ServerReflectionGrpc.getServerReflectionInfoMethod().toBuilder()
+                .setType(MethodDescriptor.MethodType.SERVER_STREAMING)
+                .build();
+        var request = ServerReflectionRequest.newBuilder().setFileContainingSymbol(symbol).build();
+        var response = ClientCalls.blockingServerStreamingCall(api.channel(), method, CallOptions.DEFAULT, request).next();
+        return FileDescriptorProto.parseFrom(response.getFileDescriptorResponse().getFileDescriptorProto(0));
+    }
+
+    @Test
+    void client_certificates_passwords_and_signed_tokens_work() {
+        CertificateFiles files = new CertificateFiles(directory.resolve("tls"));
+        ServerUnderTest server = embedded(
+                "--cert-file=" + files.certificate("server"),
+                "--key-file=" + files.key("server"),
+                "--trusted-ca-file=" + files.authority(),
+                "--client-cert-allowed-hostname=127.0.0.1",
+                "--bcrypt-cost=4",
+                "--auth-token=jwt,sign-method=ES256,priv-key=" + files.key("server"));
+        server.start();
+
+        CertificateFiles others = new CertificateFiles(directory.resolve("others"));
+        try (ApiClient api = new ApiClient(server.endpoint(), files.client("client"));
+                ApiClient stranger = new ApiClient(server.endpoint(), trustingClient(others))) {
+            assertThatThrownBy(() -> stranger.put("a", "1")).hasMessageStartingWith("UNAVAILABLE");
+            assertThat(Accounts.enable(api).put("a", "1")).isEqualTo(2);
+            assertThat(Accounts.token(api, Accounts.ROOT)).startsWith("eyJ");
+        }
+    }
+
+    private static SslContext trustingClient(CertificateFiles files) {
+        try {
+            return GrpcSslContexts.forClient()
+                    .trustManager(InsecureTrustManagerFactory.INSTANCE)
+                    .keyManager(files.certificate("client").toFile(), files.key("client").toFile())
+                    .build();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    @Test
+    void a_member_found_by_discovery_sends_a_snapshot_over_automatic_tls_and_restarts_from_it() {
+        ServerUnderTest discovery = embedded();
+        discovery.start();
+        try (ApiClient api = new ApiClient(discovery.endpoint())) {
+            var _ = api.put("/_etcd/registry/t/_config/size", "1");
+        }
+        String firstPeer = "https://127.0.0.1:" + Ports.free();
+        ServerUnderTest first = member("first", firstPeer, "--initial-cluster=", "--discovery-token=t", "--discovery-endpoints=" + discovery.endpoint());
+        first.start();
+        discovery.close();
+
+        String secondPeer = "https://127.0.0.1:" + Ports.free();
+        try (ApiClient api = new ApiClient(first.endpoint())) {
+            var _ = api.put("a", "1");
+            var _ = api.cluster().memberAdd(MemberAddRequest.newBuilder().addPeerURLs(secondPeer).build());
+        }
+        ServerUnderTest second = member(
+                "second",
+                secondPeer,
+                "--initial-cluster=first=" + firstPeer + ",second=" + secondPeer,
+                "--initial-cluster-state=existing");
+        second.start();
+        second.output().await("applied snapshot", LIMIT);
+        second.kill();
+        second.start();
+
+        try (ApiClient api = new ApiClient(second.endpoint())) {
+            var request = RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8("a")).setSerializable(true);
+            assertThat(api.kv().range(request.build()).getCount()).isEqualTo(1);
+        }
+    }
+
+    private ServerUnderTest member(String name, String peerUrl, String... more) {
+        List<String> flags = new ArrayList<>(List.of(
+                "--name=" + name,
+                "--peer-auto-tls=true",
+                "--listen-peer-urls=" + peerUrl,
+                "--initial-advertise-peer-urls=" + peerUrl));
+        flags.addAll(List.of(more));
+        return embedded(flags.toArray(String[]::new));
+    }
+}
