@@ -5,6 +5,7 @@
 package dev.nightjar.junit;
 
 import java.nio.file.Path;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -29,12 +30,24 @@ class InJvmControlsTest extends ControlsContract {
     }
 
     @Test
-    void closeDeletesTheFiles() {
-        Path directory;
-        try (NightjarCluster cluster = builder().tls().start()) {
-            directory = cluster.caFile().getParent();
-            cluster.member(0).pause();
+    void closeLeavesNoFilesAndNoThreads() throws Exception {
+        ThreadGroup group = new ThreadGroup("cluster"); // inherited by the threads that the cluster starts
+        FutureTask<Path> run = new FutureTask<>(() -> {
+            try (NightjarCluster cluster = builder().members(3).tls().start()) {
+                cluster.member(0).pause();
+                cluster.member(1).kill();
+                cluster.member(1).start(); // waits for a quorum in the background
+                return cluster.caFile().getParent();
+            }
+        });
+        new Thread(group, run).start();
+
+        assertThat(run.get()).doesNotExist();
+        for (Thread thread : Thread.getAllStackTraces().keySet()) {
+            if (group.equals(thread.getThreadGroup()) && thread.getName().startsWith("nightjar")) {
+                thread.join(30_000);
+                assertThat(thread.isAlive()).as(thread.getName()).isFalse();
+            }
         }
-        assertThat(directory).doesNotExist();
     }
 }

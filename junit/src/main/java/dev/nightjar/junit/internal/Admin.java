@@ -4,52 +4,52 @@
  */
 package dev.nightjar.junit.internal;
 
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
+import dev.nightjar.AuthException;
+import dev.nightjar.CompactedException;
+import dev.nightjar.InvalidRequestException;
+import dev.nightjar.LeaseNotFoundException;
+import dev.nightjar.UnavailableException;
+import dev.nightjar.api.authpb.Permission;
 import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.etcdserverpb.AuthEnableRequest;
-import dev.nightjar.AuthException;
 import dev.nightjar.api.etcdserverpb.AuthGrpc;
 import dev.nightjar.api.etcdserverpb.AuthRoleAddRequest;
 import dev.nightjar.api.etcdserverpb.AuthRoleGrantPermissionRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserGrantRoleRequest;
-import com.google.protobuf.ByteString;
-import dev.nightjar.CompactedException;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.api.etcdserverpb.DefragmentRequest;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
-import java.time.Duration;
-import dev.nightjar.server.FaultHooks;
-import dev.nightjar.embedded.InProcessStore;
-import dev.nightjar.InvalidRequestException;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
-import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
-import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.LeaseStatus;
-import java.util.List;
 import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
-import java.util.Map;
-import com.google.protobuf.Message;
-import io.grpc.MethodDescriptor;
 import dev.nightjar.api.etcdserverpb.MoveLeaderRequest;
-import org.jspecify.annotations.Nullable;
-import java.util.Optional;
-import dev.nightjar.api.authpb.Permission;
-import java.util.function.Predicate;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
-import dev.nightjar.embedded.Rpc;
-import java.nio.charset.StandardCharsets;
 import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
-import java.util.TreeMap;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
-import dev.nightjar.UnavailableException;
+import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.embedded.InProcessStore;
+import dev.nightjar.embedded.Rpc;
+import dev.nightjar.server.FaultHooks;
+import io.grpc.MethodDescriptor;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The requests that the controls send, as {@code root} and without sockets. They are repeated after a change of leader,
@@ -109,7 +109,8 @@ final class Admin {
     /** Waits until the members of the quorum, if there is one, have applied all acknowledged writes. */
     void awaitCatchUp() {
         for (int index : members.quorum()) {
-            Poll.until("member m" + index + " to catch up", () -> !members.quorum().contains(index) || isCurrent(index));
+            Poll.until(
+                    "member m" + index + " to catch up", () -> !members.quorum().contains(index) || isCurrent(index));
         }
     }
 

@@ -4,24 +4,10 @@
  */
 package dev.nightjar.junit.internal;
 
-import dev.nightjar.api.etcdserverpb.AlarmType;
-import java.util.Collections;
-import java.time.Duration;
-import java.nio.file.Files;
-import java.util.HashMap;
-import java.io.IOException;
-import java.time.Instant;
-import java.util.List;
-import java.util.Locale;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
-import java.nio.file.Path;
-import java.util.SortedMap;
-import java.util.TreeMap;
-
 import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.StartException;
 import dev.nightjar.Store;
+import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.embedded.InProcessStore;
 import dev.nightjar.server.FaultHooks;
 import dev.nightjar.server.StartFailure;
@@ -31,11 +17,24 @@ import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.ReservedPorts;
 import dev.nightjar.testkit.WatchStreams;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.time.LocalTime;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
 import java.time.temporal.ChronoUnit;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** A cluster in this JVM, on the test kit's {@link LocalCluster}. Needs Java 25. Thread-safe. */
 final class LocalBackend implements Backend {

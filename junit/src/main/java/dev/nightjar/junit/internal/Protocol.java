@@ -38,7 +38,8 @@ final class Protocol {
 
     record Request(long id, long cluster, String method, Object[] arguments) implements Serializable {}
 
-    record Response(long id, @Nullable Object result, @Nullable Failure failure) implements Serializable {}
+    record Response(
+            long id, @Nullable Object result, @Nullable Failure failure) implements Serializable {}
 
     /** An exception as text, because its causes may have classes that an older JVM cannot load. */
     record Failure(String type, String message, String stackTrace) implements Serializable {
