@@ -4,9 +4,10 @@
  */
 package dev.nightjar.junit;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 @Tag("full")
 class ChildProcessControlsTest extends ControlsContract {

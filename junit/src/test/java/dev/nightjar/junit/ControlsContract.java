@@ -4,15 +4,6 @@
  */
 package dev.nightjar.junit;
 
-import java.util.concurrent.CompletableFuture;
-import java.time.Duration;
-import java.util.HashMap;
-import java.util.stream.IntStream;
-import java.util.List;
-import java.util.Map;
-import java.util.Optional;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -33,9 +24,18 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
 /** The controls as a network client sees them. The tests share one cluster, so each of them also tests the reset. */
@@ -194,7 +194,7 @@ abstract class ControlsContract {
             client.putLeased("lease/long", 1000);
             long renewed = client.putLeased("lease/renewed", 1000);
 
-            cluster.advanceLeaseTime(Duration.ofSeconds(600));
+            cluster.advanceLeaseTime(Duration.ofMinutes(10));
             assertThat(cluster.getPrefix("lease/")).containsOnlyKeys("lease/long", "lease/renewed");
             cluster.moveLeader(cluster.followers().get(0));
             assertThat(renewOnce(renewed)).contains("\"TTL\":\"1000\"");
@@ -248,8 +248,8 @@ abstract class ControlsContract {
                 assertThat(events.next())
                         .isInstanceOfSatisfying(
                                 CompactedException.class,
-                                error -> assertThat(error.getCompactedRevision())
-                                        .isEqualTo(revision));
+                                error ->
+                                        assertThat(error.getCompactedRevision()).isEqualTo(revision));
             }
             GetOption before = GetOption.builder().withRevision(revision - 1).build();
             assertThatThrownBy(() -> Jetcd.await(client.client().getKVClient().get(Jetcd.bytes("seed"), before)))
@@ -366,7 +366,8 @@ abstract class ControlsContract {
             }
             HttpClient http =
                     HttpClient.newBuilder().sslContext(secure.sslContext()).build();
-            HttpRequest version = HttpRequest.newBuilder(secure.endpoints().get(0).resolve("/version"))
+            HttpRequest version = HttpRequest.newBuilder(
+                            secure.endpoints().get(0).resolve("/version"))
                     .build();
             assertThat(http.send(version, HttpResponse.BodyHandlers.ofString()).body())
                     .contains("etcdserver");

@@ -4,33 +4,32 @@
  */
 package dev.nightjar.junit;
 
-import java.io.ByteArrayOutputStream;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.List;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
-import java.util.Objects;
-import java.util.Set;
-import java.nio.charset.StandardCharsets;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-
 import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass;
 
 import dev.nightjar.junit.NightjarTest.Scope;
+import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import org.assertj.core.api.InstanceOfAssertFactories;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.ExtensionContext;
@@ -78,8 +77,8 @@ class ExtensionTest {
     }
 
     private static void assertAllClosed() {
-        assertThat(SEEN).allSatisfy(cluster -> assertThatThrownBy(cluster::revision)
-                .hasMessageContaining("closed"));
+        assertThat(SEEN)
+                .allSatisfy(cluster -> assertThatThrownBy(cluster::revision).hasMessageContaining("closed"));
     }
 
     @Test
@@ -349,7 +348,8 @@ class ExtensionTest {
         assertThat(failures(run(Map.of(), MalformedSeed.class)))
                 .singleElement(InstanceOfAssertFactories.THROWABLE)
                 .hasMessageContaining("name=value");
-        assertThat(failures(run(Map.of("nightjar.child.process", "true", "nightjar.java.home", "/none"), Failing.class)))
+        assertThat(failures(
+                        run(Map.of("nightjar.child.process", "true", "nightjar.java.home", "/none"), Failing.class)))
                 .singleElement(InstanceOfAssertFactories.THROWABLE)
                 .hasMessageContaining("is /none, which is not a JDK");
     }

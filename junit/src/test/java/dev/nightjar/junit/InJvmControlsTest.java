@@ -4,12 +4,12 @@
  */
 package dev.nightjar.junit;
 
-import java.nio.file.Path;
-import java.util.concurrent.FutureTask;
-import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.Store;
+import java.nio.file.Path;
+import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.Test;
 
 class InJvmControlsTest extends ControlsContract {
     @Override

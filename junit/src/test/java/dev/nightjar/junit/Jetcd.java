@@ -4,14 +4,6 @@
  */
 package dev.nightjar.junit;
 
-import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.Objects;
-import java.util.Optional;
-import java.nio.charset.StandardCharsets;
-import java.util.concurrent.TimeUnit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.etcd.jetcd.ByteSequence;
@@ -23,6 +15,14 @@ import io.etcd.jetcd.options.PutOption;
 import io.etcd.jetcd.options.WatchOption;
 import io.etcd.jetcd.watch.WatchResponse;
 import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 
 /** A network client with blocking calls. */
 final class Jetcd implements AutoCloseable {
@@ -60,7 +60,10 @@ final class Jetcd implements AutoCloseable {
     long putLeased(String key, long ttlSeconds) {
         long lease = await(client.getLeaseClient().grant(ttlSeconds)).getID();
         await(client.getKVClient()
-                .put(bytes(key), bytes(""), PutOption.builder().withLeaseId(lease).build()));
+                .put(
+                        bytes(key),
+                        bytes(""),
+                        PutOption.builder().withLeaseId(lease).build()));
         return lease;
     }
 

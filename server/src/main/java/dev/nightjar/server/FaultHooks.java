@@ -62,7 +62,8 @@ public final class FaultHooks {
     /** Finds out whether the watchers that keep up have been sent all events up to a revision. */
     public CompletableFuture<Boolean> hasDispatched(long revision) {
         return loops.stream()
-                .map(loop -> CompletableFuture.supplyAsync(() -> node.shardOf(loop).hasDispatched(revision), loop))
+                .map(loop ->
+                        CompletableFuture.supplyAsync(() -> node.shardOf(loop).hasDispatched(revision), loop))
                 .reduce((first, second) -> first.thenCombine(second, Boolean::logicalAnd))
                 .orElseThrow();
     }

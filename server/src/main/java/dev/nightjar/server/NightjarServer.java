@@ -190,7 +190,8 @@ public final class NightjarServer implements AutoCloseable {
                             new RequestMetrics(metrics, node.counts(), slow),
                             clientPages(config.http(), node, monitoring),
                             tokens,
-                            (method, handler) -> traces.of(method, surroundings.interceptor().apply(method, handler)),
+                            (method, handler) ->
+                                    traces.of(method, surroundings.interceptor().apply(method, handler)),
                             budget));
             StartDefragmentation.begin(node, config.storage().startDefragMegabytes());
             undo.clear();

@@ -14,9 +14,9 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -259,7 +259,8 @@ public final class LocalCluster implements AutoCloseable {
     @Override
     public void close() {
         boolean isLasting = settings.directory() != null;
-        Executor threads = task -> Thread.ofPlatform().daemon().name("nightjar-member-stop").start(task);
+        Executor threads = task ->
+                Thread.ofPlatform().daemon().name("nightjar-member-stop").start(task);
         CompletableFuture.allOf(members.stream()
                         .map(member -> CompletableFuture.runAsync(isLasting ? member::stop : member::kill, threads))
                         .toArray(CompletableFuture[]::new))

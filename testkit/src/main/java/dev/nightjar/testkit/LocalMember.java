@@ -144,7 +144,10 @@ public final class LocalMember {
         var _ = server.stopped()
                 .thenAcceptAsync(
                         reason -> failed(server, reason),
-                        task -> Thread.ofPlatform().daemon().name("nightjar-member-end").start(task));
+                        task -> Thread.ofPlatform()
+                                .daemon()
+                                .name("nightjar-member-end")
+                                .start(task));
     }
 
     private synchronized void failed(NightjarServer server, Throwable reason) {

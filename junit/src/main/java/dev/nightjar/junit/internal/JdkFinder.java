@@ -106,7 +106,8 @@ final class JdkFinder {
         }
         throw new StartException(
                 "The setting " + Launcher.JAVA_HOME + " (or " + Launcher.variable(Launcher.JAVA_HOME) + ") is " + home
-                        + ", which is " + jdk.map(old -> "Java " + old.version()).orElse("not a JDK")
+                        + ", which is "
+                        + jdk.map(old -> "Java " + old.version()).orElse("not a JDK")
                         + ". Set it to the directory of a JDK " + REQUIRED
                         + " (the one that contains bin/java), or remove it to let Nightjar search.",
                 null);
@@ -195,7 +196,8 @@ final class JdkFinder {
         return LAYOUTS.stream().map(directory::resolve).flatMap(home -> {
             Matcher version = VERSION.matcher(read(home.resolve("release")));
             return version.find()
-                    ? executable(home.resolve("bin")).map(java -> new Jdk(java, Integer.parseInt(version.group(1))))
+                    ? executable(home.resolve("bin"))
+                            .map(java -> new Jdk(java, Integer.parseInt(version.group(1))))
                             .stream()
                     : Stream.empty();
         });
