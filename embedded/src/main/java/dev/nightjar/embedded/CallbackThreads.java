@@ -4,6 +4,7 @@
  */
 package dev.nightjar.embedded;
 
+import org.jspecify.annotations.Nullable;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -22,6 +23,7 @@ final class CallbackThreads implements Executor {
     private static final long CLOSE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final Set<Thread> threads = ConcurrentHashMap.newKeySet();
+    private final @Nullable ClassLoader hostLoader = Thread.currentThread().getContextClassLoader();
     private final AtomicInteger nextNumber = new AtomicInteger();
     private final ThreadPoolExecutor pool = new ThreadPoolExecutor(
             0, Integer.MAX_VALUE, IDLE_SECONDS, TimeUnit.SECONDS, new SynchronousQueue<>(), this::newThread);
@@ -30,6 +32,7 @@ final class CallbackThreads implements Executor {
         threads.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
         Thread thread = new Thread(worker, "nightjar-callback-" + nextNumber.getAndIncrement());
         thread.setDaemon(true);
+        thread.setContextClassLoader(hostLoader);
         threads.add(thread);
         return thread;
     }

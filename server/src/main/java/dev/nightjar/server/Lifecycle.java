@@ -27,10 +27,16 @@ final class Lifecycle {
     static void preload() {
         if (PRELOADED.compareAndSet(false, true)) {
             PRELOADER.start("nightjar-preload", () -> {
+                useOwnClassLoader();
                 EventLoops.load();
                 ConsensusEngine.load();
             });
         }
+    }
+
+    /** JRaft finds its services through the context class loader. The caller's may not see us, as in a Spring Boot jar. */
+    private static void useOwnClassLoader() {
+        Thread.currentThread().setContextClassLoader(Lifecycle.class.getClassLoader());
     }
 
     /** Starts a server. */
@@ -47,6 +53,7 @@ final class Lifecycle {
         preload();
         CompletableFuture<NightjarServer> result = new CompletableFuture<>();
         Thread thread = Thread.ofPlatform().daemon().name("nightjar-start").start(() -> {
+            useOwnClassLoader();
             try {
                 result.complete(starter.start());
             } catch (StartFailure | RuntimeException | Error e) {

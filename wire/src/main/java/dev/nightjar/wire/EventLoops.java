@@ -69,7 +69,11 @@ public final class EventLoops implements AutoCloseable {
     }
 
     private static boolean canUseEpoll() {
-        return NativeAccess.isEnabled() && Epoll.isAvailable();
+        try {
+            return NativeAccess.isEnabled() && Epoll.isAvailable();
+        } catch (NoClassDefFoundError absent) { // the embedded jar has no epoll classes
+            return false;
+        }
     }
 
     /**

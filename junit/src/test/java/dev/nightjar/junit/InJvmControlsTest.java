@@ -1,0 +1,53 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.junit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.Store;
+import java.nio.file.Path;
+import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.Test;
+
+class InJvmControlsTest extends ControlsContract {
+    @Override
+    NightjarCluster.Builder builder() {
+        return NightjarCluster.builder();
+    }
+
+    @Test
+    void theStoreActsAsRootAndSurvivesARestart() {
+        try (NightjarCluster cluster = builder().auth().start()) {
+            Store store = cluster.store();
+            store.put("key", "1");
+            cluster.member(0).restart();
+            store.put("key", "2");
+
+            assertThat(cluster.get("key")).contains("2");
+        }
+    }
+
+    @Test
+    void closeLeavesNoFilesAndNoThreads() throws Exception {
+        ThreadGroup group = new ThreadGroup("cluster"); // inherited by the threads that the cluster starts
+        FutureTask<Path> run = new FutureTask<>(() -> {
+            try (NightjarCluster cluster = builder().members(3).tls().start()) {
+                cluster.member(0).pause();
+                cluster.member(1).kill();
+                cluster.member(1).start(); // waits for a quorum in the background
+                return cluster.caFile().getParent();
+            }
+        });
+        new Thread(group, run).start();
+
+        assertThat(run.get()).doesNotExist();
+        for (Thread thread : Thread.getAllStackTraces().keySet()) {
+            if (group.equals(thread.getThreadGroup()) && thread.getName().startsWith("nightjar")) {
+                thread.join(30_000);
+                assertThat(thread.isAlive()).as(thread.getName()).isFalse();
+            }
+        }
+    }
+}
