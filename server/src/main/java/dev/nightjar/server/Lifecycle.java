@@ -4,13 +4,13 @@
  */
 package dev.nightjar.server;
 
-import java.util.concurrent.TimeUnit;
-import java.time.Duration;
 import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.ThreadTracker;
 import dev.nightjar.wire.EventLoops;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
@@ -72,7 +72,8 @@ final class Lifecycle {
             }
             if (abandoned) {
                 throw new StartFailure(
-                        "not ready after " + TimeUnit.NANOSECONDS.toMillis(timeoutNanos) + " ms; a member of a cluster needs"
+                        "not ready after " + TimeUnit.NANOSECONDS.toMillis(timeoutNanos)
+                                + " ms; a member of a cluster needs"
                                 + " a quorum of its members running and reachable on their peer URLs",
                         result.exceptionNow());
             }

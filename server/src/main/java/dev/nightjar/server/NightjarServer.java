@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server;
 
-import java.util.concurrent.TimeUnit;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.config.ConfigException;
@@ -45,6 +44,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -110,7 +110,7 @@ public final class NightjarServer implements AutoCloseable {
      * @throws StartFailure if it cannot; nothing runs then
      */
     public static NightjarServer start(ServerConfig config) throws StartFailure {
-        return Lifecycle.start(() -> open(config, new Metrics(), Surroundings.REAL));
+        return Lifecycle.start(() -> open(config, new Metrics(), Surroundings.REAL), Long.MAX_VALUE);
     }
 
     /**

@@ -45,8 +45,8 @@ class InProcessChannelTest {
 
     @Test
     void a_response_too_large_for_the_heap_fails_only_its_call() throws Exception {
-        InProcessResponses responses = start(channel((call, request) ->
-                call.sendPart(call.buffer(0).writeByte(0).writeInt(Integer.MAX_VALUE), true)));
+        InProcessResponses responses = start(channel(
+                (call, request) -> call.sendPart(call.buffer(0).writeByte(0).writeInt(Integer.MAX_VALUE), true)));
         assertEnds(responses, Status.Code.RESOURCE_EXHAUSTED);
         assertThat(cancelled.get().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
     }
@@ -63,7 +63,8 @@ class InProcessChannelTest {
 
     @Test
     void open_calls_count_against_the_budget_until_the_channel_closes() throws Exception {
-        InProcessChannel channel = channel((call, request) -> call.send(call.buffer(0).writeZero(5)));
+        InProcessChannel channel =
+                channel((call, request) -> call.send(call.buffer(0).writeZero(5)));
         InProcessResponses responses = start(channel);
         assertThat(responses.take(TIMEOUT)).isEmpty();
         assertThat(budget.usedBytes()).isGreaterThan(10_000);
