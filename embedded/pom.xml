@@ -86,8 +86,18 @@
                   <artifact>com.alipay.sofa:jraft-core</artifact>
                   <excludes>
                     <exclude>META-INF/services/*.RaftRpcFactory</exclude>
-                    <exclude>com/alipay/sofa/jraft/rpc/ProtobufMsgFactory.class</exclude>
                     <exclude>com/alipay/sofa/jraft/rpc/impl/Bolt*</exclude>
+                    <!-- The consensus module has its own versions of these; the root POM has the same list. -->
+                    <exclude>com/alipay/sofa/jraft/NodeManager.class</exclude>
+                    <exclude>com/alipay/sofa/jraft/rpc/ProtobufMsgFactory.class</exclude>
+                    <exclude>com/alipay/sofa/jraft/rpc/RpcUtils.class</exclude>
+                    <exclude>com/alipay/sofa/jraft/util/NamedThreadFactory*</exclude>
+                    <exclude>com/alipay/sofa/jraft/util/SignalHelper*</exclude>
+                    <exclude>com/alipay/sofa/jraft/util/SystemPropertyUtil*</exclude>
+                    <exclude>com/alipay/sofa/jraft/util/ThreadPoolsFactory*</exclude>
+                    <exclude>com/alipay/sofa/jraft/**/*Outter*</exclude>
+                    <exclude>com/alipay/sofa/jraft/rpc/CliRequests*</exclude>
+                    <exclude>com/alipay/sofa/jraft/rpc/RpcRequests*</exclude>
                   </excludes>
                 </filter>
                 <filter>

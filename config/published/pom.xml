@@ -52,11 +52,7 @@
               <configuration>
                 <!-- The first match wins. String constants that start with a pattern are rewritten too. -->
                 <relocations>
-                  <!-- Classes that are replaced by ours; the replacements say why. -->
-                  <relocation>
-                    <pattern>com.alipay.sofa.jraft.rpc.ProtobufMsgFactory</pattern>
-                    <shadedPattern>dev.nightjar.internal.embedded.RaftMessages</shadedPattern>
-                  </relocation>
+                  <!-- Keeps the libraries out of the host's java.util.logging. -->
                   <relocation>
                     <pattern>java.util.logging.Logger</pattern>
                     <shadedPattern>dev.nightjar.internal.log.JulLogger</shadedPattern>
@@ -64,7 +60,7 @@
                   <!-- Properties, environment variables and resources that configure the host's copy of a library. -->
                   <relocation>
                     <rawString>true</rawString>
-                    <pattern>^((jraft|slf4j|otel)\.[a-z][\w.-]*|prometheus\.(properties|config)|PROMETHEUS_CONFIG|io_prometheus)$</pattern>
+                    <pattern>^((slf4j|otel)\.[a-z][\w.-]*|prometheus\.(properties|config)|PROMETHEUS_CONFIG|io_prometheus)$</pattern>
                     <shadedPattern>dev.nightjar.internal.$1</shadedPattern>
                   </relocation>
                   <!-- Optional libraries that ours would use if the host had them. Relocated, they are never found. -->

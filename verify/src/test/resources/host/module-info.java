@@ -1,6 +1,5 @@
 module host {
     requires dev.nightjar;
-    // An automatic module cannot require these itself.
+    // An automatic module cannot require it itself.
     requires org.slf4j;
-    requires jdk.unsupported;
 }

@@ -99,15 +99,14 @@ final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEven
 
     private System.Logger.Level hostLevel(Level level) {
         if (library && level.toInt() < threshold.toInt()) {
-            // Not DEBUG, which an unconfigured Logback prints.
             return level.toInt() >= Level.INFO.toInt() ? System.Logger.Level.TRACE : System.Logger.Level.OFF;
         }
         return switch (level) {
             case ERROR -> System.Logger.Level.ERROR;
             case WARN -> System.Logger.Level.WARNING;
             case INFO -> System.Logger.Level.INFO;
-            case DEBUG -> System.Logger.Level.DEBUG;
-            case TRACE -> System.Logger.Level.TRACE;
+            // An unconfigured Logback prints DEBUG, at which the server logs every request.
+            case DEBUG, TRACE -> System.Logger.Level.TRACE;
         };
     }
 

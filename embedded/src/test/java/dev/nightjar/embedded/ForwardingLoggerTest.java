@@ -44,7 +44,7 @@ class ForwardingLoggerTest {
 
     @Test
     void pairs_become_part_of_the_message_under_the_original_class_name() {
-        listen("dev.nightjar.server.Pairs", Level.INFO);
+        listen("dev.nightjar.server.Pairs", Level.DEBUG);
         var log = new ForwardingLogger("dev.nightjar.internal.server.Pairs");
 
         log.atInfo().addKeyValue("path", "/a/b").addKeyValue("took", Duration.ofMillis(1500)).log("opened {}", "db");

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A logger of the host's SLF4J, version 1.7 or 2, behind JDK types. Thread-safe. */
+/** A logger of the host's SLF4J, version 1.7 or 2, behind JDK types. DEBUG is not used. Thread-safe. */
 public final class HostLogger {
     private final Logger logger;
 
@@ -25,8 +25,6 @@ public final class HostLogger {
             return logger.isWarnEnabled();
         } else if (level == Level.INFO) {
             return logger.isInfoEnabled();
-        } else if (level == Level.DEBUG) {
-            return logger.isDebugEnabled();
         }
         return level == Level.TRACE && logger.isTraceEnabled();
     }
@@ -38,8 +36,6 @@ public final class HostLogger {
             logger.warn(message, cause);
         } else if (level == Level.INFO) {
             logger.info(message, cause);
-        } else if (level == Level.DEBUG) {
-            logger.debug(message, cause);
         } else if (level == Level.TRACE) {
             logger.trace(message, cause);
         }

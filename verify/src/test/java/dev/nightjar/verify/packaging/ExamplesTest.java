@@ -9,7 +9,7 @@ import org.junit.jupiter.api.BeforeAll;
 import dev.nightjar.verify.driver.Commands;
 import java.time.Duration;
 import java.nio.file.Files;
-import dev.nightjar.verify.driver.FreshServer;
+import org.junit.jupiter.api.io.TempDir;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -39,12 +39,14 @@ import java.util.regex.MatchResult;
 class ExamplesTest {
     private static final Path ROOT = ToolCache.module().resolve("..").normalize();
     private static final Path REPOSITORY = ToolCache.module().resolve("target/tools/maven-repository");
-    private static final Path COPIES = ToolCache.module().resolve("target/examples");
     private static final Duration BUILD_LIMIT = Duration.ofMinutes(10);
     private static final String OLDER_JAVA = "java-17";
     private static final String BASELINE = "-without-nightjar";
     private static final String DEPENDENCIES = "target/dependencies.txt";
     private static final Pattern TEST_CASE = Pattern.compile("<testcase name=\"([^\"]*)\".*?(/>|</testcase>)", Pattern.DOTALL);
+
+    @TempDir
+    static Path copies;
 
     /** A cold cache downloads Spring Boot twice. */
     @BeforeAll
@@ -52,14 +54,13 @@ class ExamplesTest {
     static void build() throws IOException {
         install("embedded");
         install("junit");
-        FreshServer.deleteTree(Files.createDirectories(COPIES));
         StringBuilder modules = new StringBuilder();
         for (String example : examples()) {
-            copy(ROOT.resolve("examples").resolve(example), COPIES.resolve(example));
+            copy(ROOT.resolve("examples").resolve(example), copies.resolve(example));
             writeBaseline(example);
             modules.append("<module>%1$s</module><module>%1$s%2$s</module>".formatted(example, BASELINE));
         }
-        Files.writeString(COPIES.resolve("pom.xml"), """
+        Files.writeString(copies.resolve("pom.xml"), """
                 <project>
                   <modelVersion>4.0.0</modelVersion>
                   <groupId>com.example</groupId><artifactId>all</artifactId><version>1</version>
@@ -101,10 +102,10 @@ class ExamplesTest {
 
     /** Writes a project without sources that has all dependencies of the example but ours. */
     private static void writeBaseline(String example) throws IOException {
-        String pom = Files.readString(COPIES.resolve(example).resolve("pom.xml"));
+        String pom = Files.readString(copies.resolve(example).resolve("pom.xml"));
         assertThat(pom).as(example).contains("<version>" + PublishedArtifacts.version() + "</version>");
         Files.writeString(
-                Files.createDirectories(COPIES.resolve(example + BASELINE)).resolve("pom.xml"),
+                Files.createDirectories(copies.resolve(example + BASELINE)).resolve("pom.xml"),
                 pom.replaceAll("(?s)<dependency>\\s*<groupId>dev\\.nightjar<.*?</dependency>", "")
                         .replace(">" + example + "</artifactId>", ">" + example + BASELINE + "</artifactId><packaging>pom</packaging>"));
     }
@@ -125,7 +126,7 @@ class ExamplesTest {
         }
         command.addAll(List.of(arguments));
         Map<String, String> environment = Map.of("JAVA_HOME", javaHome, "MAVEN_OPTS", System.getenv().getOrDefault("MAVEN_OPTS", "") + " -XX:TieredStopAtLevel=1");
-        Commands.Result result = Commands.attempt(COPIES, BUILD_LIMIT, command, environment);
+        Commands.Result result = Commands.attempt(copies, BUILD_LIMIT, command, environment);
         assertThat(result.exitCode()).as("%s%n%s", result.output(), result.errors()).isZero();
     }
 
@@ -152,7 +153,7 @@ class ExamplesTest {
 
     private static String reports(String example) throws IOException {
         StringBuilder all = new StringBuilder();
-        try (var files = Files.newDirectoryStream(COPIES.resolve(example + "/target/surefire-reports"), "TEST-*.xml")) {
+        try (var files = Files.newDirectoryStream(copies.resolve(example + "/target/surefire-reports"), "TEST-*.xml")) {
             for (Path file : files) {
                 all.append(Files.readString(file));
             }
@@ -168,7 +169,7 @@ class ExamplesTest {
 
     /** Returns group, artifact, version and scope of each. */
     private static List<String> otherDependencies(String project) throws IOException {
-        return Files.readAllLines(COPIES.resolve(project).resolve(DEPENDENCIES)).stream()
+        return Files.readAllLines(copies.resolve(project).resolve(DEPENDENCIES)).stream()
                 .map(line -> line.strip().replaceFirst("[\\s\\e].*", ""))
                 .filter(id -> id.contains(":jar:"))
                 .filter(id -> !id.startsWith("dev.nightjar:") && !id.startsWith("org.slf4j:slf4j-api:"))

@@ -7,6 +7,7 @@ package dev.nightjar.verify.packaging;
 import dev.nightjar.verify.driver.Accounts;
 import org.junit.jupiter.api.AfterEach;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
 import java.util.ArrayList;
 import com.google.protobuf.ByteString;
 import io.grpc.CallOptions;
@@ -85,7 +86,7 @@ class ShadedServerTest {
                 .filteredOn(line -> !line.startsWith("SLF4J(I)") && !line.equals(ServerUnderTest.READY))
                 .filteredOn(line -> !line.contains(" took too long") && !line.contains(" -- slow "))
                 .hasSizeLessThan(25)
-                .allMatch(line -> line.matches("\\S+ \\[.*] (INFO|DEBUG) dev\\.nightjar\\.(?!internal).*"))
+                .allMatch(line -> line.matches("\\S+ \\[.*] INFO dev\\.nightjar\\.(?!internal).*"))
                 .anyMatch(line -> line.contains("opened backend db: path=" + server.dataDirectory()));
     }
 
@@ -171,7 +172,11 @@ class ShadedServerTest {
 
         String secondPeer = "https://127.0.0.1:" + Ports.free();
         try (ApiClient api = new ApiClient(first.endpoint())) {
-            var _ = api.put("a", "1");
+            // The log is truncated at the second snapshot.
+            Await.until("three snapshots", LIMIT, () -> {
+                var _ = api.put("a", "1");
+                return first.output().lines().stream().filter(line -> line.contains("saved snapshot")).count() >= 3;
+            });
             var _ = api.cluster().memberAdd(MemberAddRequest.newBuilder().addPeerURLs(secondPeer).build());
         }
         ServerUnderTest second = member(
@@ -180,7 +185,7 @@ class ShadedServerTest {
                 "--initial-cluster=first=" + firstPeer + ",second=" + secondPeer,
                 "--initial-cluster-state=existing");
         second.start();
-        second.output().await("applied snapshot", LIMIT);
+        second.output().await("applied snapshot", Duration.ofSeconds(30));
         second.kill();
         second.start();
 
@@ -194,6 +199,7 @@ class ShadedServerTest {
         List<String> flags = new ArrayList<>(List.of(
                 "--name=" + name,
                 "--peer-auto-tls=true",
+"--snapshot-count=10",
                 "--listen-peer-urls=" + peerUrl,
                 "--initial-advertise-peer-urls=" + peerUrl));
         flags.addAll(List.of(more));
