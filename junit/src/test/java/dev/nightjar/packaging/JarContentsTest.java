@@ -120,7 +120,7 @@ class JarContentsTest {
         assertThat(dropped)
                 .filteredOn(type -> !type.matches(".*/(epoll|tcnative|annotations)/.*"))
                 // The libraries work without these.
-                .filteredOn(type -> !type.matches(".*/(JavaTimeTypeAdapters|JndiResourceResolverFactory)"))
+                .filteredOn(type -> !type.matches(".*/(JavaTimeTypeAdapters|JndiResourceResolverFactory|VarHandleStringEncoder)"))
                 .isEmpty();
     }
 
