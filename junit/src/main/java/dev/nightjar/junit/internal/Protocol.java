@@ -38,7 +38,8 @@ final class Protocol {
 
     record Request(long id, long cluster, String method, Object[] arguments) implements Serializable {}
 
-    record Response(long id, @Nullable Object result, @Nullable Failure failure) implements Serializable {}
+    record Response(
+            long id, @Nullable Object result, @Nullable Failure failure) implements Serializable {}
 
     /** An exception as text, because its causes may have classes that an older JVM cannot load. */
     record Failure(String type, String message, String stackTrace) implements Serializable {
@@ -56,6 +57,7 @@ final class Protocol {
             return switch (type) {
                 case "IllegalArgumentException" -> new IllegalArgumentException(message, cause);
                 case "IllegalStateException" -> new IllegalStateException(message, cause);
+                case "NullPointerException" -> new NullPointerException(message);
                 case "AuthException" -> new AuthException(message);
                 case "InvalidRequestException" -> new InvalidRequestException(message);
                 case "LeaseNotFoundException" -> new LeaseNotFoundException(message);
