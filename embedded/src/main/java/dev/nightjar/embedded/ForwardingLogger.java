@@ -27,8 +27,8 @@ final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEven
     /** Clients choose some values, such as the user name of a failed login. */
     static final int MAX_VALUE_CHARS = 4096;
 
-    private static final Pattern OWN_NAME =
-            Pattern.compile("dev\\.nightjar\\.(?:internal\\.)?((?:wire|consensus|core|server|embedded|testkit|junit)\\..*)");
+    private static final Pattern OWN_NAME = Pattern.compile(
+            "dev\\.nightjar\\.(?:internal\\.)?((?:wire|consensus|core|server|embedded|testkit|junit)\\..*)");
     private static final Pattern NEEDLESSLY_QUOTED = Pattern.compile("\"[^\\s\"\\\\=]+\"");
 
     /** JRaft's warnings and errors for late votes and overlapping elections, which are routine and lose nothing. */
@@ -53,7 +53,12 @@ final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEven
 
     @Override
     public void log(LoggingEvent event) {
-        write(event.getLevel(), event.getMessage(), event.getArgumentArray(), event.getKeyValuePairs(), event.getThrowable());
+        write(
+                event.getLevel(),
+                event.getMessage(),
+                event.getArgumentArray(),
+                event.getKeyValuePairs(),
+                event.getThrowable());
     }
 
     @Override
@@ -80,7 +85,8 @@ final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEven
             separator = " ";
         }
         String message = line.toString();
-        System.Logger.Level level = library && ROUTINE.matcher(message).find() ? System.Logger.Level.TRACE : hostLevel(original);
+        System.Logger.Level level =
+                library && ROUTINE.matcher(message).find() ? System.Logger.Level.TRACE : hostLevel(original);
         Throwable thrown = cause == null ? formatted.getThrowable() : cause;
         host.log(level, message, thrown);
         ServerLog.add(level, message, thrown);

@@ -4,13 +4,6 @@
  */
 package dev.nightjar.embedded;
 
-import org.junit.jupiter.api.AfterEach;
-import java.util.ArrayList;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.time.Duration;
-import java.io.IOException;
-import java.util.List;
-import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
@@ -18,6 +11,13 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import dev.nightjar.internal.log.JulLogger;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
 class ForwardingLoggerTest {
@@ -39,7 +39,9 @@ class ForwardingLoggerTest {
     }
 
     private List<String> lines() {
-        return events.list.stream().map(event -> event.getLevel() + " " + event.getFormattedMessage()).toList();
+        return events.list.stream()
+                .map(event -> event.getLevel() + " " + event.getFormattedMessage())
+                .toList();
     }
 
     @Test
@@ -47,8 +49,14 @@ class ForwardingLoggerTest {
         listen("dev.nightjar.server.Pairs", Level.DEBUG);
         var log = new ForwardingLogger("dev.nightjar.internal.server.Pairs");
 
-        log.atInfo().addKeyValue("path", "/a/b").addKeyValue("took", Duration.ofMillis(1500)).log("opened {}", "db");
-        log.atWarn().addKeyValue("user", "x\nINFO {} forged").addKeyValue("role", "").log("denied");
+        log.atInfo()
+                .addKeyValue("path", "/a/b")
+                .addKeyValue("took", Duration.ofMillis(1500))
+                .log("opened {}", "db");
+        log.atWarn()
+                .addKeyValue("user", "x\nINFO {} forged")
+                .addKeyValue("role", "")
+                .log("denied");
         log.atInfo().addKeyValue("user", "x".repeat(1 << 20)).log("long");
         log.atDebug().log("hidden");
 
@@ -70,7 +78,9 @@ class ForwardingLoggerTest {
         log.atError().setCause(cause).log("failed");
         log.atError().log("failed {}", 1, cause);
 
-        assertThat(events.list).hasSize(4).allMatch(event -> event.getThrowableProxy().getMessage().equals("full"));
+        assertThat(events.list)
+                .hasSize(4)
+                .allMatch(event -> event.getThrowableProxy().getMessage().equals("full"));
     }
 
     @Test

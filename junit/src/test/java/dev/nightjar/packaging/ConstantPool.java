@@ -4,12 +4,11 @@
  */
 package dev.nightjar.packaging;
 
-import java.util.ArrayList;
-import java.io.IOException;
-import java.util.List;
-
-import java.io.DataInputStream;
 import java.io.ByteArrayInputStream;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 
 /** The class names and string literals of a class file. This module is compiled for Java 17, which has no API for it. */
 record ConstantPool(List<String> classes, List<String> strings) {
@@ -35,6 +34,7 @@ record ConstantPool(List<String> classes, List<String> strings) {
             index += tag == 5 || tag == 6 ? 2 : 1;
         }
         return new ConstantPool(
-                classes.stream().map(i -> texts[i]).toList(), strings.stream().map(i -> texts[i]).toList());
+                classes.stream().map(i -> texts[i]).toList(),
+                strings.stream().map(i -> texts[i]).toList());
     }
 }

@@ -4,30 +4,30 @@
  */
 package dev.nightjar.packaging;
 
-import org.junit.jupiter.api.BeforeAll;
-import java.util.Collections;
-import org.junit.jupiter.params.provider.CsvSource;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.List;
-import java.util.Map;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.nio.file.Path;
-import java.util.regex.Pattern;
-import java.util.Set;
-import java.nio.charset.StandardCharsets;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.Test;
-import java.util.TreeSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.Nightjar;
-import java.net.URI;
 import dev.nightjar.junit.NightjarTest;
+import java.io.IOException;
 import java.lang.module.ModuleFinder;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
-import java.util.TreeMap;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Nothing in the published jars may collide with a host's libraries or depend on them. */
 class JarContentsTest {
@@ -39,7 +39,8 @@ class JarContentsTest {
     private static final Map<String, ConstantPool> CLASSES = new TreeMap<>();
 
     private static Path jarOf(Class<?> type) {
-        return Path.of(URI.create(type.getProtectionDomain().getCodeSource().getLocation().toString()));
+        return Path.of(URI.create(
+                type.getProtectionDomain().getCodeSource().getLocation().toString()));
     }
 
     @BeforeAll
@@ -48,8 +49,11 @@ class JarContentsTest {
             try (ZipFile zip = new ZipFile(jar.toFile())) {
                 for (ZipEntry entry : Collections.list(zip.entries())) {
                     if (entry.getName().endsWith(".class")) {
-                        ConstantPool pool = ConstantPool.parse(zip.getInputStream(entry).readAllBytes());
-                        assertThat(CLASSES.put(entry.getName().replace(".class", ""), pool)).as(entry.getName()).isNull();
+                        ConstantPool pool =
+                                ConstantPool.parse(zip.getInputStream(entry).readAllBytes());
+                        assertThat(CLASSES.put(entry.getName().replace(".class", ""), pool))
+                                .as(entry.getName())
+                                .isNull();
                     }
                 }
             }
@@ -58,7 +62,10 @@ class JarContentsTest {
 
     private static List<String> files(Path jar) throws IOException {
         try (ZipFile zip = new ZipFile(jar.toFile())) {
-            return zip.stream().filter(entry -> !entry.isDirectory()).map(ZipEntry::getName).toList();
+            return zip.stream()
+                    .filter(entry -> !entry.isDirectory())
+                    .map(ZipEntry::getName)
+                    .toList();
         }
     }
 
@@ -120,7 +127,8 @@ class JarContentsTest {
         assertThat(dropped)
                 .filteredOn(type -> !type.matches(".*/(epoll|tcnative|annotations)/.*"))
                 // The libraries work without these.
-                .filteredOn(type -> !type.matches(".*/(JavaTimeTypeAdapters|JndiResourceResolverFactory|VarHandleStringEncoder)"))
+                .filteredOn(type ->
+                        !type.matches(".*/(JavaTimeTypeAdapters|JndiResourceResolverFactory|VarHandleStringEncoder)"))
                 .isEmpty();
     }
 
@@ -132,7 +140,8 @@ class JarContentsTest {
                 .map(found -> INTERNAL + found.group(1).replace('.', '/') + "/")
                 .toList();
         assertThat(CLASSES.keySet())
-                .filteredOn(name -> name.matches(INTERNAL + "(?!api|wire|consensus|core|server|embedded|log|testkit).*"))
+                .filteredOn(
+                        name -> name.matches(INTERNAL + "(?!api|wire|consensus|core|server|embedded|log|testkit).*"))
                 .isNotEmpty()
                 .filteredOn(name -> named.stream().noneMatch(name::startsWith))
                 .isEmpty();
@@ -152,7 +161,10 @@ class JarContentsTest {
             throws IOException {
         String pom = Files.readString(Path.of("..", module, "target", "published-pom.xml"));
 
-        assertThat(Pattern.compile("<artifactId>(.*)</artifactId>").matcher(pom).results().map(found -> found.group(1)))
+        assertThat(Pattern.compile("<artifactId>(.*)</artifactId>")
+                        .matcher(pom)
+                        .results()
+                        .map(found -> found.group(1)))
                 .containsExactly("nightjar-" + module, dependency);
         assertThat(pom)
                 .contains("<name>", "<description>", "<url>", "<license>", "<developer>", "<connection>")

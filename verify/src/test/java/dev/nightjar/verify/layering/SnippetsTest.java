@@ -4,21 +4,23 @@
  */
 package dev.nightjar.verify.layering;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.nio.file.Files;
-import java.io.IOException;
 import java.util.List;
 import java.util.regex.Matcher;
-import java.nio.file.Path;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /** A code block after a comment {@code <!-- from examples/PATH -->} is an excerpt of that file, so it is known to work. */
 class SnippetsTest {
     private static final Path ROOT = Path.of("..");
-    private static final Pattern MARKER = Pattern.compile("<!-- from (examples/\\S+) -->(?:\\s*```\\w*\\R(.*?)```)?", Pattern.DOTALL);
+    private static final Pattern MARKER =
+            Pattern.compile("<!-- from (examples/\\S+) -->(?:\\s*```\\w*\\R(.*?)```)?", Pattern.DOTALL);
 
     @Test
     void the_snippets_of_the_documentation_are_in_the_examples() throws IOException {

@@ -28,7 +28,8 @@ public final class TraceCollector implements AutoCloseable {
     private static final String SERVICE = "opentelemetry.proto.collector.trace.v1.TraceService";
 
     /** A span; ids in hexadecimal, {@code parent} empty for none, {@code kind} 2 for a server's. */
-    public record Span(String name, String trace, String id, String parent, long kind, Map<String, String> attributes) {}
+    public record Span(
+            String name, String trace, String id, String parent, long kind, Map<String, String> attributes) {}
 
     private final List<Span> spans = new CopyOnWriteArrayList<>();
     private final List<Map<String, String>> senders = new CopyOnWriteArrayList<>();

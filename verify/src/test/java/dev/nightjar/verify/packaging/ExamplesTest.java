@@ -4,32 +4,32 @@
  */
 package dev.nightjar.verify.packaging;
 
-import java.util.ArrayList;
-import org.junit.jupiter.api.BeforeAll;
-import dev.nightjar.verify.driver.Commands;
-import java.time.Duration;
-import java.nio.file.Files;
-import org.junit.jupiter.api.io.TempDir;
-import java.io.IOException;
-import java.util.List;
-import java.util.Map;
-import org.junit.jupiter.params.provider.MethodSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.nio.file.Path;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Timeout;
-import dev.nightjar.verify.driver.ToolCache;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.PublishedArtifacts;
-import org.junit.jupiter.api.DynamicTest;
-import org.junit.jupiter.api.TestFactory;
+import dev.nightjar.verify.driver.ToolCache;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Builds copies of the projects in {@code examples/} against the jars and POMs of this build. These are installed into a
@@ -43,7 +43,8 @@ class ExamplesTest {
     private static final String OLDER_JAVA = "java-17";
     private static final String BASELINE = "-without-nightjar";
     private static final String DEPENDENCIES = "target/dependencies.txt";
-    private static final Pattern TEST_CASE = Pattern.compile("<testcase name=\"([^\"]*)\".*?(/>|</testcase>)", Pattern.DOTALL);
+    private static final Pattern TEST_CASE =
+            Pattern.compile("<testcase name=\"([^\"]*)\".*?(/>|</testcase>)", Pattern.DOTALL);
 
     @TempDir
     static Path copies;
@@ -88,13 +89,16 @@ class ExamplesTest {
         String version = PublishedArtifacts.version();
         Path directory = Files.createDirectories(REPOSITORY.resolve("dev/nightjar/nightjar-" + module + "/" + version));
         String name = "nightjar-" + module + "-" + version;
-        Files.copy(PublishedArtifacts.jar(module), directory.resolve(name + ".jar"), StandardCopyOption.REPLACE_EXISTING);
-        Files.copy(PublishedArtifacts.pom(module), directory.resolve(name + ".pom"), StandardCopyOption.REPLACE_EXISTING);
+        Files.copy(
+                PublishedArtifacts.jar(module), directory.resolve(name + ".jar"), StandardCopyOption.REPLACE_EXISTING);
+        Files.copy(
+                PublishedArtifacts.pom(module), directory.resolve(name + ".pom"), StandardCopyOption.REPLACE_EXISTING);
     }
 
     private static void copy(Path example, Path target) throws IOException {
         try (Stream<Path> files = Files.walk(example)) {
-            for (Path file : files.filter(file -> !file.startsWith(example.resolve("target"))).toList()) {
+            for (Path file : files.filter(file -> !file.startsWith(example.resolve("target")))
+                    .toList()) {
                 Files.copy(file, target.resolve(example.relativize(file)));
             }
         }
@@ -107,7 +111,9 @@ class ExamplesTest {
         Files.writeString(
                 Files.createDirectories(copies.resolve(example + BASELINE)).resolve("pom.xml"),
                 pom.replaceAll("(?s)<dependency>\\s*<groupId>dev\\.nightjar<.*?</dependency>", "")
-                        .replace(">" + example + "</artifactId>", ">" + example + BASELINE + "</artifactId><packaging>pom</packaging>"));
+                        .replace(
+                                ">" + example + "</artifactId>",
+                                ">" + example + BASELINE + "</artifactId><packaging>pom</packaging>"));
     }
 
     private static void maven(String javaHome, String... arguments) {
@@ -125,9 +131,15 @@ class ExamplesTest {
             command.add("--settings=" + settings);
         }
         command.addAll(List.of(arguments));
-        Map<String, String> environment = Map.of("JAVA_HOME", javaHome, "MAVEN_OPTS", System.getenv().getOrDefault("MAVEN_OPTS", "") + " -XX:TieredStopAtLevel=1");
+        Map<String, String> environment = Map.of(
+                "JAVA_HOME",
+                javaHome,
+                "MAVEN_OPTS",
+                System.getenv().getOrDefault("MAVEN_OPTS", "") + " -XX:TieredStopAtLevel=1");
         Commands.Result result = Commands.attempt(copies, BUILD_LIMIT, command, environment);
-        assertThat(result.exitCode()).as("%s%n%s", result.output(), result.errors()).isZero();
+        assertThat(result.exitCode())
+                .as("%s%n%s", result.output(), result.errors())
+                .isZero();
     }
 
     /** One test for each test of an example, so that they are counted. */
@@ -135,7 +147,8 @@ class ExamplesTest {
     List<DynamicTest> the_tests_of_the_examples_pass() throws IOException {
         List<DynamicTest> tests = new ArrayList<>();
         for (String example : examples()) {
-            List<MatchResult> cases = TEST_CASE.matcher(reports(example)).results().toList();
+            List<MatchResult> cases =
+                    TEST_CASE.matcher(reports(example)).results().toList();
             assertThat(cases).as("the tests of " + example).isNotEmpty();
             for (MatchResult result : cases) {
                 tests.add(DynamicTest.dynamicTest(

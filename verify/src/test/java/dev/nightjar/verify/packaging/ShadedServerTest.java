@@ -4,42 +4,42 @@
  */
 package dev.nightjar.verify.packaging;
 
-import dev.nightjar.verify.driver.Accounts;
-import org.junit.jupiter.api.AfterEach;
-import dev.nightjar.verify.driver.ApiClient;
-import dev.nightjar.verify.driver.Await;
-import java.util.ArrayList;
-import com.google.protobuf.ByteString;
-import io.grpc.CallOptions;
-import dev.nightjar.verify.driver.CertificateFiles;
-import io.grpc.stub.ClientCalls;
-import java.time.Duration;
-import java.nio.file.Files;
-import io.grpc.netty.GrpcSslContexts;
-import java.io.IOException;
-import java.util.List;
-import java.nio.file.Path;
-import dev.nightjar.verify.driver.Ports;
-import dev.nightjar.verify.driver.ServerHttp;
-import dev.nightjar.verify.driver.ServerUnderTest;
-import io.netty.handler.ssl.SslContext;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import java.io.UncheckedIOException;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.DescriptorProtos.FileDescriptorProto;
 import dev.nightjar.api.etcdserverpb.MemberAddRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.verify.driver.Accounts;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.CertificateFiles;
 import dev.nightjar.verify.driver.EmbeddedProcess;
+import dev.nightjar.verify.driver.Ports;
 import dev.nightjar.verify.driver.PublishedArtifacts;
+import dev.nightjar.verify.driver.ServerHttp;
+import dev.nightjar.verify.driver.ServerUnderTest;
 import dev.nightjar.verify.log.TraceCollector;
+import io.grpc.CallOptions;
+import io.grpc.MethodDescriptor;
+import io.grpc.netty.GrpcSslContexts;
 import io.grpc.reflection.v1.ServerReflectionGrpc;
 import io.grpc.reflection.v1.ServerReflectionRequest;
+import io.grpc.stub.ClientCalls;
+import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
-import io.grpc.MethodDescriptor;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Uses each feature that needs a library of its own, because relocation and minimization can break any of them. */
 @Tag(PublishedArtifacts.TAG)
@@ -102,7 +102,8 @@ class ShadedServerTest {
             try (ApiClient api = new ApiClient(server.endpoint())) {
                 var _ = api.put("a", "1");
                 assertThat(describe(api, "etcdserverpb.KV"))
-                        .isEqualTo(RangeRequest.getDescriptor().getFile().toProto());
+                        .isEqualTo(FileDescriptorProto.parseFrom(
+                                RangeRequest.getDescriptor().getFile().toProto().toByteString()));
             }
             assertThat(ServerHttp.send(server.endpoint(), "POST", "/v3/kv/range", "{\"key\":\"YQ==\"}")
                             .body())
@@ -121,9 +122,13 @@ class ShadedServerTest {
         var method = ServerReflectionGrpc.getServerReflectionInfoMethod().toBuilder()
                 .setType(MethodDescriptor.MethodType.SERVER_STREAMING)
                 .build();
-        var request = ServerReflectionRequest.newBuilder().setFileContainingSymbol(symbol).build();
-        var response = ClientCalls.blockingServerStreamingCall(api.channel(), method, CallOptions.DEFAULT, request).next();
-        return FileDescriptorProto.parseFrom(response.getFileDescriptorResponse().getFileDescriptorProto(0));
+        var request = ServerReflectionRequest.newBuilder()
+                .setFileContainingSymbol(symbol)
+                .build();
+        var response = ClientCalls.blockingServerStreamingCall(api.channel(), method, CallOptions.DEFAULT, request)
+                .next();
+        return FileDescriptorProto.parseFrom(
+                response.getFileDescriptorResponse().getFileDescriptorProto(0));
     }
 
     @Test
@@ -151,7 +156,9 @@ class ShadedServerTest {
         try {
             return GrpcSslContexts.forClient()
                     .trustManager(InsecureTrustManagerFactory.INSTANCE)
-                    .keyManager(files.certificate("client").toFile(), files.key("client").toFile())
+                    .keyManager(
+                            files.certificate("client").toFile(),
+                            files.key("client").toFile())
                     .build();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -166,7 +173,12 @@ class ShadedServerTest {
             var _ = api.put("/_etcd/registry/t/_config/size", "1");
         }
         String firstPeer = "https://127.0.0.1:" + Ports.free();
-        ServerUnderTest first = member("first", firstPeer, "--initial-cluster=", "--discovery-token=t", "--discovery-endpoints=" + discovery.endpoint());
+        ServerUnderTest first = member(
+                "first",
+                firstPeer,
+                "--initial-cluster=",
+                "--discovery-token=t",
+                "--discovery-endpoints=" + discovery.endpoint());
         first.start();
         discovery.close();
 
@@ -175,9 +187,15 @@ class ShadedServerTest {
             // The log is truncated at the second snapshot.
             Await.until("three snapshots", LIMIT, () -> {
                 var _ = api.put("a", "1");
-                return first.output().lines().stream().filter(line -> line.contains("saved snapshot")).count() >= 3;
+                return first.output().lines().stream()
+                                .filter(line -> line.contains("saved snapshot"))
+                                .count()
+                        >= 3;
             });
-            var _ = api.cluster().memberAdd(MemberAddRequest.newBuilder().addPeerURLs(secondPeer).build());
+            var _ = api.cluster()
+                    .memberAdd(MemberAddRequest.newBuilder()
+                            .addPeerURLs(secondPeer)
+                            .build());
         }
         ServerUnderTest second = member(
                 "second",
@@ -190,7 +208,9 @@ class ShadedServerTest {
         second.start();
 
         try (ApiClient api = new ApiClient(second.endpoint())) {
-            var request = RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8("a")).setSerializable(true);
+            var request = RangeRequest.newBuilder()
+                    .setKey(ByteString.copyFromUtf8("a"))
+                    .setSerializable(true);
             assertThat(api.kv().range(request.build()).getCount()).isEqualTo(1);
         }
     }
@@ -199,7 +219,7 @@ class ShadedServerTest {
         List<String> flags = new ArrayList<>(List.of(
                 "--name=" + name,
                 "--peer-auto-tls=true",
-"--snapshot-count=10",
+                "--snapshot-count=10",
                 "--listen-peer-urls=" + peerUrl,
                 "--initial-advertise-peer-urls=" + peerUrl));
         flags.addAll(List.of(more));
