@@ -108,8 +108,9 @@ class JarContentsTest {
 
     @Test
     void nothing_logs_through_the_hosts_java_util_logging() {
-        assertThat(CLASSES.keySet())
-                .filteredOn(name -> CLASSES.get(name).classes().contains("java/util/logging/Logger"))
+        assertThat(CLASSES.entrySet())
+                .filteredOn(entry -> entry.getValue().classes().contains("java/util/logging/Logger"))
+                .extracting(Map.Entry::getKey)
                 .containsExactly(INTERNAL + "log/JulLogger");
     }
 
