@@ -52,7 +52,7 @@
               <configuration>
                 <!-- The first match wins. String constants that start with a pattern are rewritten too. -->
                 <relocations>
-                  <!-- Replaced by a class of ours, which says why. -->
+                  <!-- Keeps the libraries out of the host's java.util.logging. -->
                   <relocation>
                     <pattern>java.util.logging.Logger</pattern>
                     <shadedPattern>dev.nightjar.internal.log.JulLogger</shadedPattern>

@@ -27,8 +27,8 @@ final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEven
     /** Clients choose some values, such as the user name of a failed login. */
     static final int MAX_VALUE_CHARS = 4096;
 
-    private static final Pattern OWN_NAME =
-            Pattern.compile("dev\\.nightjar\\.(?:internal\\.)?((?:wire|consensus|core|server|embedded|testkit|junit)\\..*)");
+    private static final Pattern OWN_NAME = Pattern.compile(
+            "dev\\.nightjar\\.(?:internal\\.)?((?:wire|consensus|core|server|embedded|testkit|junit)\\..*)");
     private static final Pattern NEEDLESSLY_QUOTED = Pattern.compile("\"[^\\s\"\\\\=]+\"");
 
     /** JRaft's warnings and errors for late votes and overlapping elections, which are routine and lose nothing. */
@@ -53,7 +53,12 @@ final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEven
 
     @Override
     public void log(LoggingEvent event) {
-        write(event.getLevel(), event.getMessage(), event.getArgumentArray(), event.getKeyValuePairs(), event.getThrowable());
+        write(
+                event.getLevel(),
+                event.getMessage(),
+                event.getArgumentArray(),
+                event.getKeyValuePairs(),
+                event.getThrowable());
     }
 
     @Override
@@ -80,7 +85,8 @@ final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEven
             separator = " ";
         }
         String message = line.toString();
-        System.Logger.Level level = library && ROUTINE.matcher(message).find() ? System.Logger.Level.TRACE : hostLevel(original);
+        System.Logger.Level level =
+                library && ROUTINE.matcher(message).find() ? System.Logger.Level.TRACE : hostLevel(original);
         Throwable thrown = cause == null ? formatted.getThrowable() : cause;
         host.log(level, message, thrown);
         ServerLog.add(level, message, thrown);
@@ -99,15 +105,14 @@ final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEven
 
     private System.Logger.Level hostLevel(Level level) {
         if (library && level.toInt() < threshold.toInt()) {
-            // Not DEBUG, which an unconfigured Logback prints.
             return level.toInt() >= Level.INFO.toInt() ? System.Logger.Level.TRACE : System.Logger.Level.OFF;
         }
         return switch (level) {
             case ERROR -> System.Logger.Level.ERROR;
             case WARN -> System.Logger.Level.WARNING;
             case INFO -> System.Logger.Level.INFO;
-            case DEBUG -> System.Logger.Level.DEBUG;
-            case TRACE -> System.Logger.Level.TRACE;
+            // An unconfigured Logback prints DEBUG, at which the server logs every request.
+            case DEBUG, TRACE -> System.Logger.Level.TRACE;
         };
     }
 
