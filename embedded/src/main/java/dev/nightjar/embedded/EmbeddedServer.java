@@ -4,7 +4,6 @@
  */
 package dev.nightjar.embedded;
 
-import dev.nightjar.server.StartFailure;
 import dev.nightjar.InvalidRequestException;
 import dev.nightjar.Member;
 import dev.nightjar.Nightjar;
@@ -16,6 +15,7 @@ import dev.nightjar.api.etcdserverpb.MemberAddRequest;
 import dev.nightjar.api.etcdserverpb.MemberListRequest;
 import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
 import dev.nightjar.server.NightjarServer;
+import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
