@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server;
 
+import java.util.concurrent.TimeUnit;
+import java.time.Duration;
 import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.ThreadTracker;
 import dev.nightjar.wire.EventLoops;
@@ -25,10 +27,16 @@ final class Lifecycle {
     static void preload() {
         if (PRELOADED.compareAndSet(false, true)) {
             PRELOADER.start("nightjar-preload", () -> {
+                useOwnClassLoader();
                 EventLoops.load();
                 ConsensusEngine.load();
             });
         }
+    }
+
+    /** JRaft finds its services through the context class loader. The caller's may not see us, as in a Spring Boot jar. */
+    private static void useOwnClassLoader() {
+        Thread.currentThread().setContextClassLoader(Lifecycle.class.getClassLoader());
     }
 
     /** Starts a server. */
@@ -37,25 +45,36 @@ final class Lifecycle {
         NightjarServer start() throws StartFailure;
     }
 
-    /** An interrupt is passed on to the starter, and remains set for the caller. */
-    static NightjarServer start(Starter starter) throws StartFailure {
+    /** A timeout or an interrupt interrupts the starter. An interrupt remains set for the caller. */
+    static NightjarServer start(Starter starter, long timeoutNanos) throws StartFailure {
         if (Thread.currentThread().isInterrupted()) {
             throw new StartFailure("interrupted before the start");
         }
         preload();
         CompletableFuture<NightjarServer> result = new CompletableFuture<>();
         Thread thread = Thread.ofPlatform().daemon().name("nightjar-start").start(() -> {
+            useOwnClassLoader();
             try {
                 result.complete(starter.start());
             } catch (StartFailure | RuntimeException | Error e) {
                 result.completeExceptionally(e);
             }
         });
-        join(thread, thread::interrupt);
+        boolean abandoned = !awaitExit(thread, timeoutNanos);
+        if (abandoned) {
+            thread.interrupt();
+        }
+        joinUninterruptibly(thread);
         PRELOADER.join();
         if (result.isCompletedExceptionally()) {
             if (Thread.currentThread().isInterrupted()) { // or an interrupted file operation would look like a bad disk
                 throw new StartFailure("interrupted while starting", result.exceptionNow());
+            }
+            if (abandoned) {
+                throw new StartFailure(
+                        "not ready after " + TimeUnit.NANOSECONDS.toMillis(timeoutNanos) + " ms; a member of a cluster needs"
+                                + " a quorum of its members running and reachable on their peer URLs",
+                        result.exceptionNow());
             }
             if (result.exceptionNow() instanceof StartFailure failure) {
                 throw failure;
@@ -75,19 +94,26 @@ final class Lifecycle {
                 result.completeExceptionally(e);
             }
         });
-        join(thread, () -> {});
+        joinUninterruptibly(thread);
         var _ = get(result);
     }
 
-    private static void join(Thread thread, Runnable onInterrupt) {
+    /** Returns false after the timeout or an interrupt, which remains set. */
+    private static boolean awaitExit(Thread thread, long timeoutNanos) {
+        try {
+            return thread.join(Duration.ofNanos(timeoutNanos));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
+    }
+
+    private static void joinUninterruptibly(Thread thread) {
         boolean interrupted = false;
         while (thread.isAlive()) {
             try {
                 thread.join();
             } catch (InterruptedException e) {
-                if (!interrupted) { // a second one would hit the clean-up
-                    onInterrupt.run();
-                }
                 interrupted = true;
             }
         }

@@ -44,6 +44,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -109,7 +110,7 @@ public final class NightjarServer implements AutoCloseable {
      * @throws StartFailure if it cannot; nothing runs then
      */
     public static NightjarServer start(ServerConfig config) throws StartFailure {
-        return Lifecycle.start(() -> open(config, new Metrics(), Surroundings.REAL));
+        return Lifecycle.start(() -> open(config, new Metrics(), Surroundings.REAL), Long.MAX_VALUE);
     }
 
     /**
@@ -128,7 +129,17 @@ public final class NightjarServer implements AutoCloseable {
      */
     public static NightjarServer start(ServerConfig config, Metrics metrics, Surroundings surroundings)
             throws StartFailure {
-        return Lifecycle.start(() -> open(config, metrics, surroundings));
+        return Lifecycle.start(() -> open(config, metrics, surroundings), Long.MAX_VALUE);
+    }
+
+    /**
+     * Starts a server and waits until it serves, but no longer than a timeout.
+     *
+     * @throws StartFailure if it cannot; nothing runs then
+     */
+    public static NightjarServer start(ServerConfig config, Duration timeout) throws StartFailure {
+        return Lifecycle.start(
+                () -> open(config, new Metrics(), Surroundings.REAL), TimeUnit.NANOSECONDS.convert(timeout));
     }
 
     private static NightjarServer open(ServerConfig config, Metrics metrics, Surroundings surroundings)
@@ -199,9 +210,7 @@ public final class NightjarServer implements AutoCloseable {
             return new NightjarServer(config, loops, node, new Ports(clients, metricsPort, calls, traces, peers))
                     .advertiseBoundPorts();
         } finally {
-            if (!undo.isEmpty()) {
-                Lifecycle.stop(() -> undo.forEach(Runnable::run));
-            }
+            rollBack(undo);
         }
     }
 
@@ -217,9 +226,13 @@ public final class NightjarServer implements AutoCloseable {
             undo.clear();
             return this;
         } finally {
-            if (!undo.isEmpty()) {
-                Lifecycle.stop(() -> undo.forEach(Runnable::run));
-            }
+            rollBack(undo);
+        }
+    }
+
+    private static void rollBack(Deque<Runnable> undo) {
+        if (!undo.isEmpty()) {
+            Lifecycle.stop(() -> undo.forEach(Runnable::run));
         }
     }
 

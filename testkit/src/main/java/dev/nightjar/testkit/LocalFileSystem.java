@@ -6,6 +6,7 @@ package dev.nightjar.testkit;
 
 import dev.nightjar.core.storage.FileSystem;
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -133,8 +134,8 @@ final class LocalFileSystem implements FileSystem {
         }
 
         @Override
-        public MemorySegment map(long bytes) throws IOException {
-            return file.map(bytes);
+        public MemorySegment map(long bytes, Arena arena) throws IOException {
+            return file.map(bytes, arena);
         }
 
         @Override

@@ -71,8 +71,8 @@ public final class EventLoops implements AutoCloseable {
     private static boolean canUseEpoll() {
         try {
             return NativeAccess.isEnabled() && Epoll.isAvailable();
-        } catch (NoClassDefFoundError absent) {
-            return false; // the embedded jar has no epoll classes
+        } catch (NoClassDefFoundError absent) { // the embedded jar has no epoll classes
+            return false;
         }
     }
 

@@ -177,9 +177,9 @@ final class RealFileSystem implements FileSystem {
         }
 
         @Override
-        public MemorySegment map(long bytes) throws IOException {
+        public MemorySegment map(long bytes, Arena arena) throws IOException {
             try {
-                return channel.map(FileChannel.MapMode.READ_ONLY, 0, bytes, Arena.ofAuto());
+                return channel.map(FileChannel.MapMode.READ_ONLY, 0, bytes, arena);
             } catch (IOException e) {
                 throw named("map", e);
             }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.storage;
 
+import dev.nightjar.core.storage.RecordStore.PendingCheckpoint;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -80,7 +81,7 @@ public final class SegmentLog implements RecordStore {
         this.corruption = corruption;
         this.options = options;
         this.directory = directory;
-        this.segments = new SegmentSet(options.files, data, recovered, this::reportCorruption);
+        this.segments = new SegmentSet(options.files, data, recovered, options.background, this::reportCorruption);
         Segment active = recovered.segments().getLast();
         this.tail = Tail.of(active, recovered.last());
         this.syncs = new LogSync(segments, () -> tail, failure, options.background);
@@ -150,7 +151,7 @@ public final class SegmentLog implements RecordStore {
     private static void closeAll(@Nullable ImageReader image, Recovery.@Nullable Result recovered) throws IOException {
         try (image) {
             if (recovered != null) {
-                recovered.closeFiles();
+                recovered.close();
             }
         }
     }
@@ -169,7 +170,12 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public Snapshot snapshot() {
-        return table();
+        return acquire();
+    }
+
+    private SegmentTable acquire() {
+        failure.requireRunning();
+        return segments.acquire();
     }
 
     SegmentTable table() {
@@ -227,13 +233,15 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public long release(long place) {
-        Segment segment = table().find(Place.fileId(place));
-        if (segment == null) {
-            return 0;
+        try (SegmentTable table = acquire()) {
+            Segment segment = table.find(Place.fileId(place));
+            if (segment == null) {
+                return 0;
+            }
+            StoredRecord record = segment.read(Place.offset(place));
+            segment.usage().released(record);
+            return record.totalBytes();
         }
-        StoredRecord record = segment.read(Place.offset(place));
-        segment.usage().released(record);
-        return record.totalBytes();
     }
 
     @Override
@@ -286,18 +294,19 @@ public final class SegmentLog implements RecordStore {
     @Override
     public ImageWriter beginImage(long forgottenRevision) throws IOException {
         Tail now = tail;
-        SegmentTable table = table();
-        return images.begin(
-                this,
-                new ImageHead(
-                        now.segment().header().storeId(),
-                        now.segment().checksumBefore(now.end()),
-                        now.position(),
-                        now.info().revision(),
-                        forgottenRevision,
-                        resetPlace.get(),
-                        Images.accounts(table, now.position(), now.rowBytes()),
-                        Images.sealed(table, now.position())));
+        try (SegmentTable table = acquire()) {
+            return images.begin(
+                    this,
+                    new ImageHead(
+                            now.segment().header().storeId(),
+                            now.segment().checksumBefore(now.end()),
+                            now.position(),
+                            now.info().revision(),
+                            forgottenRevision,
+                            resetPlace.get(),
+                            Images.accounts(table, now.position(), now.rowBytes()),
+                            Images.sealed(table, now.position())));
+        }
     }
 
     /** Makes durable what an image may refer to. */
@@ -426,6 +435,7 @@ public final class SegmentLog implements RecordStore {
         Tail full = tail;
         SegmentHeader header =
                 SegmentHeader.after(full.segment(), segments.takeFileId(), full.info(), syncs.position());
+        segments.remap(full.segment());
         Segment next = segments.add(header, options.segmentBytes);
         tail = Tail.of(next, full.info());
     }
@@ -468,7 +478,7 @@ public final class SegmentLog implements RecordStore {
             next.isBeside = false;
             syncs.end();
             segments.closeFiles();
-            next.segments.succeed(segments);
+
         } catch (IOException e) {
             throw failure.failed("the change to a snapshot", e);
         } finally {
@@ -480,7 +490,7 @@ public final class SegmentLog implements RecordStore {
     @Override
     public void close() throws IOException {
         if (isBeside) {
-            segments.closeFiles();
+            discard();
             directory.removeLeftOver(segments.data());
             return;
         }
@@ -491,9 +501,19 @@ public final class SegmentLog implements RecordStore {
             }
         } finally {
             failure.stop(new IOException("the store is closed"));
-            packing.abandon();
-            segments.closeFiles();
             syncs.lock.unlock();
+            try {
+                packing.abandon();
+            } finally {
+                discard();
+            }
+        }
+    }
+
+    @Override
+    public void discard() throws IOException {
+        try (ImageReader _ = image) {
+            segments.close();
         }
     }
 

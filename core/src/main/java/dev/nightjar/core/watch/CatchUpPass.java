@@ -6,6 +6,7 @@ package dev.nightjar.core.watch;
 
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.ChangeSource;
+import dev.nightjar.core.mvcc.RetainedChanges;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongSupplier;
@@ -20,6 +21,7 @@ abstract sealed class CatchUpPass permits HistoryScan, KeyLookup {
     private static final int CHANGES_AT_A_STRETCH = 16;
 
     private final List<Member> members = new ArrayList<>();
+    private final RetainedChanges retained = new RetainedChanges();
     private final KeyHash keyHash;
     private final int changesLimit;
     private final long bytesLimit;
@@ -122,7 +124,7 @@ abstract sealed class CatchUpPass permits HistoryScan, KeyLookup {
             giveWay();
         }
         if (wanted) {
-            change.load();
+            retained.add(change);
             bytes += change.keyValueBytes();
             if (previousFrom != Long.MAX_VALUE) {
                 bytes += preparePrevious(change);
@@ -150,6 +152,11 @@ abstract sealed class CatchUpPass permits HistoryScan, KeyLookup {
             var _ = Matches.previousOf(change, source);
         }
         return Math.max(0, length);
+    }
+
+    /** Releases the files of the changes found, after they have been delivered. */
+    final void release() {
+        retained.close();
     }
 
     final int changes() {

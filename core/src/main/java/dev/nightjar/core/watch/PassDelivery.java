@@ -34,6 +34,9 @@ final class PassDelivery {
             }
             worked = shard.nanoTime() - begun;
         }
+        if (isDone()) {
+            pass.release();
+        }
         return worked;
     }
 

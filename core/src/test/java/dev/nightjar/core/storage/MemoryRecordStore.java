@@ -35,6 +35,17 @@ public final class MemoryRecordStore implements RecordStore {
     public Snapshot snapshot() {
         return new Snapshot() {
             @Override
+            public void retain() {}
+
+            @Override
+            public boolean holdsDeletedFiles() {
+                return false;
+            }
+
+            @Override
+            public void close() {}
+
+            @Override
             public StoredRecord read(long place) {
                 return MemoryRecordStore.this.read(place);
             }
@@ -59,6 +70,9 @@ public final class MemoryRecordStore implements RecordStore {
     public long removedBytes() {
         return 0;
     }
+
+    @Override
+    public void discard() {}
 
     @Override
     public long release(long place) {

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -191,8 +192,8 @@ class SegmentScansTest {
             }
 
             @Override
-            public java.lang.foreign.MemorySegment map(long bytes) throws IOException {
-                return file.map(bytes);
+            public java.lang.foreign.MemorySegment map(long bytes, Arena arena) throws IOException {
+                return file.map(bytes, arena);
             }
 
             @Override
