@@ -3,4 +3,5 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /** Tests of the extension and its controls. */
+@org.jspecify.annotations.NullMarked
 package dev.nightjar.junit;
