@@ -62,10 +62,15 @@ public final class TaskRunner implements Executor, AutoCloseable {
 
     /** Runs a task after a delay, or at once if this is closed. */
     public void executeAfter(long millis, Runnable task) {
+        executeAfter(millis, this, task);
+    }
+
+    /** The same on another executor, whose {@code execute} must not block. Occupies no worker. */
+    public void executeAfter(long millis, Executor executor, Runnable task) {
         try {
-            var _ = schedule(task, millis, TimeUnit.MILLISECONDS);
+            var _ = scheduleOnTimer(() -> executor.execute(task), TimeUnit.MILLISECONDS.toNanos(millis));
         } catch (RejectedExecutionException e) {
-            execute(task);
+            executor.execute(task);
         }
     }
 
@@ -78,7 +83,10 @@ public final class TaskRunner implements Executor, AutoCloseable {
         return scheduleOnTimer(() -> execute(task), unit.toNanos(delay));
     }
 
-    /** Like {@link CompletableFuture#orTimeout}. Returns {@code future}. */
+    /**
+     * Like {@link CompletableFuture#orTimeout}. Returns {@code future}. After a timeout its dependent stages run on the
+     * only timer thread, so they must not block.
+     */
     public <T> CompletableFuture<T> orTimeout(CompletableFuture<T> future, Duration timeout) {
         if (!future.isDone()) {
             Runnable expire = () -> future.completeExceptionally(new TimeoutException());

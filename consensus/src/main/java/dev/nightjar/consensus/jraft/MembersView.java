@@ -11,6 +11,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Members;
 import dev.nightjar.consensus.TaskRunner;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +31,7 @@ final class MembersView {
     private final TaskRunner executor;
 
     private final NeededVoters needed = new NeededVoters();
+    private final AtomicBoolean refreshPending = new AtomicBoolean();
 
     /** Guarded by this. */
     private int changes;
@@ -102,7 +104,10 @@ final class MembersView {
 
     /** Looks at the configuration again, soon. Any thread, never waits. */
     void refresh() {
-        executor.execute(this::read);
+        // Coalesced, or each call would block another thread while a hung disk holds JRaft's lock.
+        if (refreshPending.compareAndSet(false, true)) {
+            executor.execute(this::read);
+        }
     }
 
     /** Looks at the configuration again, soon and a while later: the engine is about to replace it by a snapshot's. */
@@ -121,6 +126,7 @@ final class MembersView {
 
     /** Looks at the configuration again; waits for the engine's lock. */
     synchronized void read() {
+        refreshPending.set(false);
         needed.committed(lastApplied());
         @Nullable Configuration configuration = node.getCurrentConf();
         if (configuration != null) {

@@ -80,7 +80,7 @@ record ReadBarrier(
                 loop.execute(() -> then.accept(ApiError.TIMEOUT));
             } else {
                 repeated.increment();
-                tasks.executeAfter(PAUSE_MILLIS, () -> loop.execute(() -> await(loop, then, endNanos)));
+                tasks.executeAfter(PAUSE_MILLIS, loop, () -> await(loop, then, endNanos));
             }
         });
     }
