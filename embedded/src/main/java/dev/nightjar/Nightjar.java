@@ -91,7 +91,8 @@ public interface Nightjar extends AutoCloseable {
     /**
      * Stops the server and waits for that. Calls and watches of {@link #store} fail with {@link UnavailableException},
      * requests of network clients may finish, leadership is transferred, and a temporary data directory is deleted.
-     * Callbacks that still run two seconds later are interrupted. Idempotent; may be called from a callback.
+     * Callbacks that still run two seconds later are interrupted. Idempotent. A callback may call this too; other
+     * callbacks are then neither awaited nor interrupted.
      */
     @Override
     void close();

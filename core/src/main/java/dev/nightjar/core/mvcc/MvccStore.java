@@ -244,7 +244,6 @@ public final class MvccStore implements AutoCloseable {
      * @return the applied index that survives a power loss from now on
      */
     public long sync() throws IOException {
-
         return state.records().sync();
     }
 

@@ -70,7 +70,6 @@ final class Segment {
         this.header = header;
         this.path = path;
         this.file = file;
-
         this.lastRevision = header.before().revision();
     }
 

@@ -478,7 +478,6 @@ public final class SegmentLog implements RecordStore {
             next.isBeside = false;
             syncs.end();
             segments.closeFiles();
-
         } catch (IOException e) {
             throw failure.failed("the change to a snapshot", e);
         } finally {

@@ -43,7 +43,7 @@ final class PeerLedger implements AutoCloseable {
     private final long incarnation;
     private final Object writeLock = new Object();
 
-    /** Guarded by {@link #writeLock}. */
+    /** Written under {@link #writeLock}. */
     private volatile boolean closed;
 
     // The remaining fields are guarded by this.

@@ -64,9 +64,9 @@ public final class TlsEndpoint implements WireTls {
     /** Whether the check of a certificate may wait for the system to find a name. */
     private final boolean asksForNames;
 
-    /** Written with this object's lock, which is held while files are read: some milliseconds. */
     private final Executor handshakes = newHandshakeExecutor();
 
+    /** Written with this object's lock, which is held while files are read: some milliseconds. */
     private volatile Current current;
 
     private TlsEndpoint(TlsConfig config, Reading reading, Side side, InstantSource clock) throws TlsFilesException {
