@@ -43,7 +43,7 @@ final class WatchSubscription implements Flow.Subscription {
     private volatile @Nullable IllegalArgumentException badRequest;
 
     /** Has been taken from the queue and waits for demand. Owned by the drain. */
-    private @Nullable WatchResponse next;
+    private @Nullable WatchBatch next;
 
     private WatchSubscription(
             InProcessResponses responses, Flow.Subscriber<? super WatchBatch> subscriber, Executor callbacks) {
@@ -138,16 +138,20 @@ final class WatchSubscription implements Flow.Subscription {
     private void deliver() {
         for (var target = subscriber; target != null; target = subscriber) {
             Status status = responses.status(); // read first: no message arrives after it is set
-            WatchResponse response = peek();
+            WatchBatch batch;
+            try {
+                batch = peek();
+            } catch (NightjarException e) {
+                fail(target, e);
+                return;
+            }
             if (badRequest != null) {
                 fail(target, badRequest);
-            } else if (response != null && response.getCanceled()) {
-                fail(target, error(response));
-            } else if (response != null && demand.get() > 0) {
+            } else if (batch != null && demand.get() > 0) {
                 next = null;
                 demand.decrementAndGet();
                 responses.pause(demand.get() == 0);
-                target.onNext(Messages.batch(response));
+                target.onNext(batch);
             } else if (status != null && subscriber != null) {
                 fail(target, Errors.of(status));
             } else {
@@ -157,12 +161,26 @@ final class WatchSubscription implements Flow.Subscription {
         }
     }
 
-    private @Nullable WatchResponse peek() {
-        if (next == null) {
-            byte[] message = responses.poll();
-            next = message == null ? null : Rpc.parse(WatchResponse.parser(), message);
+    /**
+     * Returns the next batch without removing it, or null if there is none yet.
+     *
+     * @throws NightjarException if the watch cannot continue
+     */
+    private @Nullable WatchBatch peek() {
+        byte[] message = next == null ? responses.poll() : null;
+        if (message == null) {
+            return next;
         }
-        return next;
+        try {
+            WatchResponse response = Rpc.parse(WatchResponse.parser(), message);
+            if (response.getCanceled()) {
+                throw error(response);
+            }
+            next = Messages.batch(response);
+            return next;
+        } catch (OutOfMemoryError e) {
+            throw new NightjarException("no memory for a batch of " + message.length + " bytes", e);
+        }
     }
 
     private void fail(Flow.Subscriber<?> target, RuntimeException error) {

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import org.slf4j.LoggerFactory;
+import org.slf4j.Logger;
 import dev.nightjar.consensus.TaskRunner;
 import dev.nightjar.consensus.ThreadTracker;
 import java.util.ArrayDeque;
@@ -21,6 +23,8 @@ import org.jspecify.annotations.Nullable;
  * only for the replaced JRaft classes. Thread-safe.
  */
 public final class EngineTasks {
+    private static final Logger LOG = LoggerFactory.getLogger(EngineTasks.class);
+
     /** What is left to do by a thread that is inside {@link #runWithTasks}. */
     private static final ThreadLocal<@Nullable ArrayDeque<Runnable>> LEFT = new ThreadLocal<>();
 
@@ -86,7 +90,13 @@ public final class EngineTasks {
     }
 
     private static Future<?> submit(Executor executor, Runnable task) {
-        FutureTask<Boolean> future = new FutureTask<>(task, true);
+        FutureTask<Boolean> future = new FutureTask<>(task, true) {
+            @Override
+            protected void setException(Throwable failure) {
+                LOG.error("a Raft task failed", failure); // JRaft never reads the future
+                super.setException(failure);
+            }
+        };
         executor.execute(future);
         return future;
     }
