@@ -6,6 +6,7 @@ package dev.nightjar;
 
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 
 /**
  * A request to a {@link Store}, alone or inside a transaction. Start with a factory method; each {@code with} method
@@ -203,14 +204,18 @@ public sealed interface Op {
             failure = List.copyOf(failure);
         }
 
-        /** Sets the operations that run if all conditions hold. */
+        /** Adds operations that run if all conditions hold. */
         public Txn then(Op... operations) {
-            return new Txn(conditions, List.of(operations), failure);
+            return new Txn(conditions, append(success, operations), failure);
         }
 
-        /** Sets the operations that run if a condition does not hold. */
+        /** Adds operations that run if a condition does not hold. */
         public Txn orElse(Op... operations) {
-            return new Txn(conditions, success, List.of(operations));
+            return new Txn(conditions, success, append(failure, operations));
+        }
+
+        private static List<Op> append(List<Op> branch, Op... operations) {
+            return Stream.concat(branch.stream(), Stream.of(operations)).toList();
         }
     }
 }

@@ -97,6 +97,18 @@ class StoreTest {
     }
 
     @Test
+    void repeated_then_and_or_else_add_to_their_branch() {
+        Op.Txn txn = Op.when(Compare.absent("a"))
+                .then(Op.put("a", "1"))
+                .orElse(Op.delete("a"))
+                .then(Op.put("b", "2"))
+                .orElse(Op.delete("b"));
+
+        assertThat(txn.success()).containsExactly(Op.put("a", "1"), Op.put("b", "2"));
+        assertThat(txn.failure()).containsExactly(Op.delete("a"), Op.delete("b"));
+    }
+
+    @Test
     void transactions_choose_a_branch_and_nest() {
         Op.Txn claim = Op.when(Compare.absent("owner"))
                 .then(Op.put("owner", "me"), Op.when(Compare.exists("x")).orElse(Op.delete("y")))
