@@ -65,7 +65,8 @@ public interface Nightjar extends AutoCloseable {
     List<Member> members();
 
     /**
-     * Adds a voting member. Start it next with {@link Builder#join}: it counts towards the quorum from now on.
+     * Adds a voting member. Start it next with {@link Builder#join}: it counts towards the quorum from now on. If this
+     * is the only member, its own peer URLs are first updated to those that it was last started with.
      *
      * @return all members; the new one has an empty name
      * @throws InvalidRequestException if the URL is malformed or taken, or this member has no peer port
@@ -78,7 +79,8 @@ public interface Nightjar extends AutoCloseable {
      *
      * @param id see {@link Member#id}
      * @throws InvalidRequestException if there is no such member
-     * @throws UnavailableException if the remaining members would have no quorum
+     * @throws UnavailableException if the remaining members would have no quorum, or have been connected for less than
+     *     five seconds
      */
     void removeMember(String id);
 
@@ -152,7 +154,7 @@ public interface Nightjar extends AutoCloseable {
             return flag("listen-peer-urls", join(urls));
         }
 
-        /** Sets the URLs that other members connect to. Read only at the first start. */
+        /** Sets the URLs that other members connect to. Read at the first start, and when a second member is added. */
         public Builder advertisePeerUrls(URI... urls) {
             return flag("initial-advertise-peer-urls", join(urls));
         }

@@ -142,6 +142,22 @@ class NightjarTest {
         }
     }
 
+    @Test
+    void a_member_that_began_without_a_peer_port_can_grow_into_a_cluster() throws Exception {
+        Nightjar.Builder builder = Nightjar.builder().name("a").dataDirectory(directory);
+        try (Nightjar alone = builder.start()) {
+            alone.store().put("before", "1");
+        }
+        try (Nightjar first = builder.peerUrls(URI.create("http://127.0.0.1:0")).start()) {
+            URI url = freeUrl();
+            first.addMember(url);
+            Map<String, URI> members = Map.of("a", first.peerEndpoints().get(0), "b", url);
+            try (Nightjar second = Nightjar.builder().name("b").join(members).start()) {
+                assertThat(second.store().get("before")).isPresent();
+            }
+        }
+    }
+
     private static void removeWhenHealthy(Nightjar server, String id) {
         while (true) {
             try {

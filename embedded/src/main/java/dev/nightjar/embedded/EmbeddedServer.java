@@ -14,6 +14,7 @@ import dev.nightjar.api.etcdserverpb.ClusterGrpc;
 import dev.nightjar.api.etcdserverpb.MemberAddRequest;
 import dev.nightjar.api.etcdserverpb.MemberListRequest;
 import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
+import dev.nightjar.api.etcdserverpb.MemberUpdateRequest;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.config.ConfigException;
@@ -46,6 +47,7 @@ public final class EmbeddedServer implements Nightjar {
     private final NightjarServer server;
     private final Path directory;
     private final boolean temporary;
+    private final List<String> advertisedPeerUrls;
     private final Rpc rpc;
     private final InProcessStore store;
     private final CompletableFuture<Void> stopped = new CompletableFuture<>();
@@ -54,9 +56,10 @@ public final class EmbeddedServer implements Nightjar {
     /** Guarded by this. */
     private boolean closed;
 
-    private EmbeddedServer(NightjarServer server, Path directory, boolean temporary, Duration requestTimeout) {
+    private EmbeddedServer(NightjarServer server, ServerConfig config, boolean temporary, Duration requestTimeout) {
         this.server = server;
-        this.directory = directory;
+        this.directory = config.member().dataDir();
+        this.advertisedPeerUrls = ServerUrl.texts(config.peer().advertiseUrls());
         this.temporary = temporary;
         rpc = new Rpc(() -> server, null, requestTimeout);
         store = new InProcessStore(() -> server, null, requestTimeout);
@@ -73,7 +76,7 @@ public final class EmbeddedServer implements Nightjar {
             }
             ServerConfig config = Defaults.apply(all);
             NightjarServer server = NightjarServer.start(config, startTimeout);
-            var embedded = new EmbeddedServer(server, config.member().dataDir(), temporary != null, requestTimeout);
+            var embedded = new EmbeddedServer(server, config, temporary != null, requestTimeout);
             temporary = null;
             var unused = server.stopped().thenAccept(embedded::closeAfterFailure);
             LOG.info(
@@ -163,9 +166,24 @@ public final class EmbeddedServer implements Nightjar {
         if (server.peerUrls().isEmpty()) {
             throw new InvalidRequestException("this member has no peer port; start it with Builder.peerUrls");
         }
+        updatePeerUrlsIfAlone();
         var request =
                 MemberAddRequest.newBuilder().addPeerURLs(peerUrl.toString()).build();
         return convert(rpc.call(ClusterGrpc.getMemberAddMethod(), request).getMembersList());
+    }
+
+    /**
+     * The membership has the peer URLs of the first start, which may have had another peer port or none. A second
+     * member could not join at those, and the cluster would never have a quorum again.
+     */
+    private void updatePeerUrlsIfAlone() {
+        if (members().size() == 1) {
+            var request = MemberUpdateRequest.newBuilder()
+                    .setID(Long.parseUnsignedLong(memberId(), 16))
+                    .addAllPeerURLs(advertisedPeerUrls)
+                    .build();
+            rpc.call(ClusterGrpc.getMemberUpdateMethod(), request);
+        }
     }
 
     @Override
