@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
@@ -19,6 +20,8 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 class NightjarTest {
@@ -79,6 +82,17 @@ class NightjarTest {
             assertStartFails(
                     Nightjar.builder().clientPort(running.endpoints().get(0).getPort()), "address already in use");
             assertThat(running.store().put("a", "1").revision()).isEqualTo(2);
+        }
+    }
+
+    /** Closing a second descriptor of the lock file would release the first server's POSIX lock. */
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void a_refused_start_leaves_the_directory_locked_against_other_processes() throws IOException {
+        try (Nightjar running = Nightjar.builder().dataDirectory(directory).start()) {
+            assertStartFails(Nightjar.builder().dataDirectory(directory), "another server in this process");
+            Object inode = Files.getAttribute(running.dataDirectory().resolve("LOCK"), "unix:ino");
+            assertThat(Files.readString(Path.of("/proc/locks"))).contains(":" + inode + " ");
         }
     }
 

@@ -50,7 +50,8 @@ public final class ThreadTracker {
         boolean interrupted = false;
         for (Thread thread = nextAlive(); thread != null; thread = nextAlive()) {
             try {
-                if (!thread.join(JOIN_TIMEOUT)) {
+                thread.join(JOIN_TIMEOUT.toMillis()); // join(Duration) throws for a thread that is just starting
+                if (thread.isAlive()) {
                     LOG.atWarn().addKeyValue("thread", thread.getName()).log("a thread did not stop in time");
                     break;
                 }

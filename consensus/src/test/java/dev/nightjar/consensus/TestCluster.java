@@ -16,6 +16,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /** Members in one process, numbered from 1. */
 final class TestCluster implements AutoCloseable {
@@ -59,7 +60,26 @@ final class TestCluster implements AutoCloseable {
 
     /** A cluster that never calls an election because of silence. */
     static TestCluster patient(Path directory, int size) throws IOException {
-        return new TestCluster(directory, size, new ConcurrentSkipListMap<>(), PATIENT);
+        TestCluster cluster = new TestCluster(directory, size, new ConcurrentSkipListMap<>(), PATIENT);
+        // Members that start slowly can split the vote, which only the election timeout would resolve.
+        cluster.changes.awaitThat(cluster::hasLeader, Duration.ofSeconds(10));
+        if (!cluster.hasLeader()) {
+            LoggerFactory.getLogger(TestCluster.class)
+                    .warn(
+                            "restarting after a split vote: {}",
+                            cluster.running.values().stream()
+                                    .map(Consensus::status)
+                                    .toList());
+            cluster.voters.forEach(cluster::stop);
+            for (MemberId member : cluster.voters) {
+                cluster.start(member);
+            }
+        }
+        return cluster;
+    }
+
+    private boolean hasLeader() {
+        return running.values().stream().anyMatch(member -> member.status().leading());
     }
 
     private TestCluster(Path directory, int size, Map<MemberId, Disks> disks, ConsensusConfig.Timing timing)

@@ -159,7 +159,7 @@ final class MemberFilesTest {
         copy(wal, directory.resolve("log-copy"));
 
         try (NightjarServer _ = start(data, wal)) {
-            assertRefused(copy, wal, wal.toString(), "is used by another process");
+            assertRefused(copy, wal, wal.toString(), "is used by another server in this process");
             assertThat(put(copy, directory.resolve("log-copy"))).isEqualTo(2);
         }
 

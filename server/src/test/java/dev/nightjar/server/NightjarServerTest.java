@@ -255,7 +255,7 @@ final class NightjarServerTest {
         try (NightjarServer server = start()) {
             assertThatThrownBy(this::start)
                     .isInstanceOf(StartFailure.class)
-                    .hasMessageContaining("is used by another process");
+                    .hasMessageContaining("is used by another server in this process");
             assertThat(put(connect(server), "k", "1").getRevision()).isEqualTo(2);
         }
     }

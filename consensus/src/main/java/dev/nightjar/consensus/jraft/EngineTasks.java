@@ -4,8 +4,6 @@
  */
 package dev.nightjar.consensus.jraft;
 
-import org.slf4j.LoggerFactory;
-import org.slf4j.Logger;
 import dev.nightjar.consensus.TaskRunner;
 import dev.nightjar.consensus.ThreadTracker;
 import java.util.ArrayDeque;
@@ -16,6 +14,8 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.ThreadFactory;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Routes the tasks and threads that JRaft requests through static methods to the member that they belong to, so that

@@ -9,8 +9,6 @@ import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -82,15 +80,13 @@ final class DataDirectory implements AutoCloseable {
 
     private final Path root;
     private final Identity identity;
-    private final FileChannel lockFile;
-    private final FileLock lock;
+    private final DirectoryLock lock;
     private final Ownership ownership;
 
-    private DataDirectory(Path root, Identity identity, FileChannel lockFile, FileLock lock, Ownership ownership) {
+    private DataDirectory(Path root, Identity identity, DirectoryLock lock, Ownership ownership) {
         this.ownership = ownership;
         this.root = root;
         this.identity = identity;
-        this.lockFile = lockFile;
         this.lock = lock;
     }
 
@@ -106,12 +102,11 @@ final class DataDirectory implements AutoCloseable {
         try {
             create(root);
             refuseForeign(root, namesBesideLog(root, logDirectory));
-            FileChannel lockFile =
-                    OwnerOnlyFiles.open(root.resolve(LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+            DirectoryLock lock = lock(root);
             try {
-                return open(root, logDirectory, whenFresh, lockFile);
-            } catch (IOException | UnusableFilesException e) {
-                lockFile.close();
+                return open(root, logDirectory, whenFresh, lock);
+            } catch (IOException | UnusableFilesException | RuntimeException e) {
+                lock.close();
                 throw e;
             }
         } catch (IOException e) {
@@ -126,12 +121,8 @@ final class DataDirectory implements AutoCloseable {
         }
     }
 
-    private static DataDirectory open(Path root, @Nullable Path logDirectory, Identity whenFresh, FileChannel lockFile)
+    private static DataDirectory open(Path root, @Nullable Path logDirectory, Identity whenFresh, DirectoryLock lock)
             throws IOException, UnusableFilesException {
-        FileLock lock = tryLock(lockFile);
-        if (lock == null) {
-            throw new UnusableFilesException("the data directory " + root + " is used by another process");
-        }
         if (!Files.exists(root.resolve(FORMAT_FILE))) {
             Ownership.requireUnused(root, logDirectory);
             writeFormat(root, whenFresh);
@@ -140,7 +131,7 @@ final class DataDirectory implements AutoCloseable {
         Identity identity = readFormat(root);
         Ownership ownership = Ownership.acquire(root, logDirectory, identity);
         restrictExisting(root, ownership.wal());
-        return new DataDirectory(root, identity, lockFile, lock, ownership);
+        return new DataDirectory(root, identity, lock, ownership);
     }
 
     /**
@@ -191,12 +182,8 @@ final class DataDirectory implements AutoCloseable {
         }
     }
 
-    static @Nullable FileLock tryLock(FileChannel file) throws IOException {
-        try {
-            return file.tryLock();
-        } catch (OverlappingFileLockException e) {
-            return null;
-        }
+    static DirectoryLock lock(Path root) throws IOException, UnusableFilesException {
+        return DirectoryLock.acquire(root, "data", "");
     }
 
     static void refuseForeign(Path root, Set<String> names) throws UnusableFilesException {
@@ -327,9 +314,8 @@ final class DataDirectory implements AutoCloseable {
     /** Gives the directory free. */
     @Override
     public void close() throws IOException {
-        try (lockFile) {
+        try (lock) {
             ownership.close();
-            lock.release();
         }
     }
 }

@@ -8,10 +8,8 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.log.DiskFiles;
 import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -40,11 +38,7 @@ public final class FoundingMember {
             throws UnusableFilesException {
         try {
             DataDirectory.create(root);
-            try (FileChannel lockFile = OwnerOnlyFiles.open(
-                    root.resolve(DataDirectory.LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
-                if (DataDirectory.tryLock(lockFile) == null) {
-                    throw new UnusableFilesException("the data directory " + root + " is used by another process");
-                }
+            try (DirectoryLock _ = DataDirectory.lock(root)) {
                 begin(root, logDirectory);
                 Ownership.requireUnused(root, logDirectory);
                 try (Ownership ownership = Ownership.acquire(root, logDirectory, identity)) {

@@ -7,13 +7,10 @@ package dev.nightjar.server.node;
 import dev.nightjar.consensus.log.DiskFiles;
 import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.consensus.log.SegmentedLog;
-import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.io.Closeable;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -32,9 +29,9 @@ final class Ownership implements Closeable {
     private final Path root;
     private final Path wal;
     private final OwnerFile owner;
-    private final FileChannel logLock;
+    private final DirectoryLock logLock;
 
-    private Ownership(Path root, Path wal, OwnerFile owner, FileChannel logLock) {
+    private Ownership(Path root, Path wal, OwnerFile owner, DirectoryLock logLock) {
         this.root = root;
         this.wal = wal;
         this.owner = owner;
@@ -93,23 +90,9 @@ final class Ownership implements Closeable {
         }
     }
 
-    private static FileChannel lock(Path wal) throws IOException, UnusableFilesException {
+    private static DirectoryLock lock(Path wal) throws IOException, UnusableFilesException {
         var _ = DiskFiles.at(wal); // creates the directory durably
-        FileChannel file = OwnerOnlyFiles.open(
-                wal.resolve(DataDirectory.LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-        boolean locked = false;
-        try {
-            locked = DataDirectory.tryLock(file) != null;
-        } finally {
-            if (!locked) {
-                file.close();
-            }
-        }
-        if (!locked) {
-            throw new UnusableFilesException("the log directory " + wal
-                    + " is used by another process. Each server needs a --wal-dir of its own");
-        }
-        return file;
+        return DirectoryLock.acquire(wal, "log", ". Each server needs a --wal-dir of its own");
     }
 
     private static UnusableFilesException missingLog(Path wal, @Nullable OwnerFile recorded) {

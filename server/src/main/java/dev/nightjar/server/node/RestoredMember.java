@@ -7,12 +7,9 @@ package dev.nightjar.server.node;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.log.DiskFiles;
 import dev.nightjar.core.backup.StoreRestore;
-import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
@@ -61,11 +58,7 @@ public final class RestoredMember {
         DataDirectory.create(root);
         boolean ownsLog = false;
         boolean unfinished = false;
-        try (FileChannel lockFile = OwnerOnlyFiles.open(
-                root.resolve(DataDirectory.LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
-            if (DataDirectory.tryLock(lockFile) == null) {
-                throw new UnusableFilesException("the data directory " + root + " is used by another process");
-            }
+        try (DirectoryLock _ = DataDirectory.lock(root)) {
             requireEmpty(root); // another restore may have come to its end meanwhile
             Ownership.requireUnused(root, logDirectory);
             unfinished = true; // only now, as all that is there before is another's

@@ -46,7 +46,7 @@ final class DataDirectoryTest {
     void a_directory_in_use_is_refused_until_it_is_given_free() throws Exception {
         try (DataDirectory used = DataDirectory.open(root(), null, FIRST)) {
             assertThat(used.wal()).isEqualTo(root().resolve("wal"));
-            refused("is used by another process");
+            refused("is used by another server in this process");
         }
         DataDirectory.open(root(), null, FIRST).close();
     }
