@@ -240,7 +240,7 @@ final class NightjarServerTest {
             assertThat(members.body())
                     .isEqualTo("[{\"id\":" + Long.toUnsignedString(Long.parseUnsignedLong(server.memberId(), 16))
                             + ",\"peerURLs\":[\"http://localhost:2380\"],\"name\":\"default\","
-                            + "\"clientURLs\":[\"http://127.0.0.1:0\"]}]\n");
+                            + "\"clientURLs\":[\"" + address + "\"]}]\n");
             assertThat(members.headers().firstValue("x-etcd-cluster-id")).isPresent();
             assertThat(page(client, peer + "/health").statusCode()).isEqualTo(404);
         }

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server.node;
 
+import org.jspecify.annotations.Nullable;
+import java.util.function.Supplier;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.cluster.MemberRegistry;
@@ -18,7 +20,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,7 +39,7 @@ import org.slf4j.LoggerFactory;
  * </ul>
  *
  * <p>If no running peer could know of the loss, the history may fork. Members of different branches refuse each other,
- * and one without a leader stops when it meets a branch that has one.
+ * and one stops when it meets a branch with a leader, unless it has another leader itself.
  */
 final class IdentityCheck implements Handshake {
     private static final Logger LOG = LoggerFactory.getLogger(IdentityCheck.class);
@@ -49,7 +50,7 @@ final class IdentityCheck implements Handshake {
     private final MemberId self;
     private final PeerLedger ledger;
     private final MemberRegistry registry;
-    private final BooleanSupplier hasLeader;
+    private final Supplier<@Nullable MemberId> leader;
     private final Consumer<Throwable> stop;
 
     // The remaining fields are guarded by this.
@@ -68,9 +69,9 @@ final class IdentityCheck implements Handshake {
             MemberId self,
             PeerLedger ledger,
             MemberRegistry registry,
-            BooleanSupplier hasLeader,
+            Supplier<@Nullable MemberId> leader,
             Consumer<Throwable> stop) {
-        this.hasLeader = hasLeader;
+        this.leader = leader;
         this.self = self;
         this.ledger = ledger;
         this.registry = registry;
@@ -89,7 +90,7 @@ final class IdentityCheck implements Handshake {
 
     private PeerHello ownHello() {
         ledger.forget(registry.removed().keySet());
-        PeerHello hello = ledger.view(hasLeader.getAsBoolean());
+        PeerHello hello = ledger.view(leader.get() != null);
         for (Member member : registry.all()) {
             if (member.getClientURLsCount() > 0) {
                 hello.runs().putIfAbsent(member.getID(), Run.UNKNOWN);
@@ -118,7 +119,9 @@ final class IdentityCheck implements Handshake {
         if (fork != null) {
             String finding = "members " + self + " and " + peer + " applied different entries in term " + fork.term()
                     + ": they have different histories";
-            throw theirs.hasLeader() && !ours.hasLeader() ? stop(finding) : warn(peer, finding);
+            // The term may have been replayed only after an earlier connection to the other branch was accepted.
+            boolean outvoted = !ours.hasLeader() || peer.equals(leader.get());
+            throw theirs.hasLeader() && outvoted ? stop(finding) : warn(peer, finding);
         }
         rejected.remove(peer.value());
         record(peer, ours, theirs, confirmed);

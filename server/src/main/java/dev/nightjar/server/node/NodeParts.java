@@ -88,7 +88,7 @@ final class NodeParts {
                 self,
                 files.ledger(),
                 registries.members(),
-                () -> events.leadership().leader() != null,
+                () -> events.leadership().leader(),
                 events::failed);
         Consensus timestamping = new TimestampingConsensus(consensus, registries.lessor(), threads.tasks());
         this.router = new ProposalRouter(own, timestamping, network, System::nanoTime, settings.requestTimeout());

@@ -200,9 +200,10 @@ final class PeerLedger implements AutoCloseable {
         }
     }
 
-    /** Waits for a running write; later ones are dropped. */
+    /** Waits for the writes that have been requested; later ones are dropped. */
     @Override
     public void close() {
+        threads.join();
         synchronized (writeLock) {
             closed = true;
         }

@@ -7,6 +7,10 @@ package dev.nightjar.server.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import java.util.HashMap;
+import java.util.Map;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.log.DiskFiles;
@@ -38,7 +42,7 @@ final class IdentityCheckTest {
     Path directory;
 
     private final List<PeerLedger> ledgers = new ArrayList<>();
-    private final List<MemberId> withLeader = new ArrayList<>();
+    private final Map<MemberId, MemberId> leaders = new HashMap<>();
     private MvccStore store;
     private MemberRegistry registry;
 
@@ -70,7 +74,7 @@ final class IdentityCheckTest {
         ledgers.add(ledger);
         CompletableFuture<Throwable> stopped = new CompletableFuture<>();
         return new Peer(
-                id, new IdentityCheck(id, ledger, registry, () -> withLeader.contains(id), stopped::complete), stopped);
+                id, new IdentityCheck(id, ledger, registry, () -> leaders.get(id), stopped::complete), stopped);
     }
 
     private Peer start(MemberId id, String name) throws IOException {
@@ -165,14 +169,19 @@ final class IdentityCheckTest {
         dial(a, original);
     }
 
-    @Test
-    void of_two_members_with_different_entries_in_one_term_the_leaderless_one_stops() throws Exception {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void of_two_members_with_different_entries_in_one_term_the_one_without_its_own_leader_stops(
+            boolean followsOtherBranch) throws Exception {
         Peer a = start(A, "a");
         ledgers.getLast().termStarted(new PeerHello.TermStart(2, 3, 111));
         Peer c = start(C, "c");
         ledgers.getLast().termStarted(new PeerHello.TermStart(2, 3, 222));
         assertBothRefuse(a, c);
-        withLeader.add(C);
+        leaders.put(C, C);
+        if (followsOtherBranch) {
+            leaders.put(A, C);
+        }
 
         assertBothRefuse(a, c);
 
