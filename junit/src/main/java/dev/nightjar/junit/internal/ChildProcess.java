@@ -193,7 +193,8 @@ final class ChildProcess {
             Protocol.write(process.getOutputStream(), request);
         } catch (IOException e) {
             output.add("cannot send a request: " + e);
-            process.destroy(); // the reader then fails the call, with the exit code
+            // Unlike Process.destroy, this leaves the output readable. The reader then fails the call.
+            process.toHandle().destroy();
         }
     }
 

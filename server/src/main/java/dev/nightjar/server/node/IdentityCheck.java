@@ -4,8 +4,6 @@
  */
 package dev.nightjar.server.node;
 
-import org.jspecify.annotations.Nullable;
-import java.util.function.Supplier;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.cluster.MemberRegistry;
@@ -21,6 +19,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

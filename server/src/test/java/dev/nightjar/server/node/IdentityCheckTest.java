@@ -7,10 +7,6 @@ package dev.nightjar.server.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.util.HashMap;
-import java.util.Map;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.log.DiskFiles;
@@ -24,13 +20,17 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(60)
 final class IdentityCheckTest {
@@ -73,8 +73,7 @@ final class IdentityCheckTest {
         PeerLedger ledger = PeerLedger.open(DiskFiles.at(directory.resolve(name)), name.hashCode(), upgraded);
         ledgers.add(ledger);
         CompletableFuture<Throwable> stopped = new CompletableFuture<>();
-        return new Peer(
-                id, new IdentityCheck(id, ledger, registry, () -> leaders.get(id), stopped::complete), stopped);
+        return new Peer(id, new IdentityCheck(id, ledger, registry, () -> leaders.get(id), stopped::complete), stopped);
     }
 
     private Peer start(MemberId id, String name) throws IOException {
