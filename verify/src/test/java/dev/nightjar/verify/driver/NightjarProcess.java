@@ -104,7 +104,8 @@ public final class NightjarProcess extends ServerUnderTest {
     @Override
     public void settleMemory() {
         Await.until("compilers at rest", Duration.ofMinutes(2), () -> compilersKib() < IDLE_COMPILERS_KIB);
-        var _ = jcmd("GC.run");
+        // GC.run would be concurrent, and leave some garbage.
+        var _ = jcmd("GC.class_histogram");
         var _ = jcmd("System.trim_native_heap");
     }
 

@@ -39,7 +39,7 @@ class StartClassesTest {
             server.start();
             used = Files.readAllLines(classes);
         }
-        assertThat(used).anyMatch(line -> line.contains("Initializing 'dev/nightjar/server/Nightjar'"));
+        assertThat(used).anyMatch(line -> line.contains("Initializing 'dev/nightjar/server/NightjarServer'"));
         try (Stream<String> expensive =
                 used.stream().filter(line -> EXPENSIVE.matcher(line).find())) {
             assertThat(expensive).isEmpty();
