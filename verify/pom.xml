@@ -204,6 +204,7 @@
                   <goal>test</goal>
                 </goals>
                 <configuration>
+                  <excludedGroups>${nightjar.excludedTags},packaged</excludedGroups>
                   <excludes>
                     <exclude>${concurrent.tests}</exclude>
                     <exclude>**/*$*</exclude>

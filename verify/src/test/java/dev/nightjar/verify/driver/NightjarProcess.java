@@ -25,7 +25,7 @@ public final class NightjarProcess extends ServerUnderTest {
     /** System property: program, and arguments separated by blanks, to start instead of the classes of this build. */
     public static final String COMMAND_PROPERTY = "nightjar.verify.command";
 
-    private static final Pattern HEAP_USED = Pattern.compile("heap .*used (\\d+)K");
+    private static final Pattern HEAP_USED = Pattern.compile("(?m)^Total +\\d+ +(\\d+)");
 
     /** What the compilers hold while they work, and what is kept for a few seconds for the next to work. */
     private static final Pattern COMPILERS =
@@ -119,12 +119,12 @@ public final class NightjarProcess extends ServerUnderTest {
 
     @Override
     public OptionalLong liveHeapBytes() {
-        String info = jcmd("GC.heap_info");
+        String info = jcmd("GC.class_histogram"); // exact; the used heap would include new allocation buffers
         Matcher used = HEAP_USED.matcher(info);
         if (!used.find()) {
             throw new AssertionError("jcmd does not tell the size of the heap: " + info);
         }
-        return OptionalLong.of(Long.parseLong(used.group(1)) * 1024);
+        return OptionalLong.of(Long.parseLong(used.group(1)));
     }
 
     private String jcmd(String command) {
