@@ -18,6 +18,7 @@
 
   <modules>
     <module>api</module>
+    <module>common</module>
     <module>wire</module>
     <module>consensus</module>
     <module>core</module>
@@ -110,6 +111,11 @@
       <dependency>
         <groupId>dev.nightjar</groupId>
         <artifactId>nightjar-api</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-common</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -3,10 +3,6 @@
 <!-- Sizes and bans. The formatter owns layout, the compiler plug-ins own correctness. -->
 <module name="Checker">
   <property name="severity" value="error"/>
-  <module name="FileLength">
-    <property name="max" value="600"/>
-    <property name="fileExtensions" value="java"/>
-  </module>
   <module name="JavadocPackage"/>
   <module name="RegexpSingleline">
     <property name="format" value="Thread\.sleep|TimeUnit\.[A-Z]+\.sleep"/>

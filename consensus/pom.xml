@@ -15,6 +15,10 @@
 
   <dependencies>
     <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-common</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.alipay.sofa</groupId>
       <artifactId>jraft-core</artifactId>
       <!-- The engine runs on our log, vote file, timers and transport: what its own ones need stays away. -->

@@ -16,6 +16,10 @@
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-common</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-api</artifactId>
     </dependency>
     <dependency>

@@ -71,6 +71,7 @@
               <classesDirectory>${project.build.directory}/${project.build.finalName}.jar</classesDirectory>
               <classpathDependencyExcludes>
                 <exclude>dev.nightjar:nightjar-api</exclude>
+                <exclude>dev.nightjar:nightjar-common</exclude>
                 <exclude>dev.nightjar:nightjar-wire</exclude>
                 <exclude>dev.nightjar:nightjar-consensus</exclude>
                 <exclude>dev.nightjar:nightjar-core</exclude>

@@ -15,6 +15,10 @@
 
   <dependencies>
     <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-common</artifactId>
+    </dependency>
+    <dependency>
       <groupId>io.netty</groupId>
       <artifactId>netty-codec-http2</artifactId>
     </dependency>

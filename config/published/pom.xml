@@ -79,6 +79,10 @@
                     <shadedPattern>dev.nightjar.internal.api.</shadedPattern>
                   </relocation>
                   <relocation>
+                    <pattern>dev.nightjar.common.</pattern>
+                    <shadedPattern>dev.nightjar.internal.common.</shadedPattern>
+                  </relocation>
+                  <relocation>
                     <pattern>dev.nightjar.wire.</pattern>
                     <shadedPattern>dev.nightjar.internal.wire.</shadedPattern>
                   </relocation>

@@ -21,6 +21,7 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
+import com.tngtech.archunit.library.dependencies.SlicesRuleDefinition;
 import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.nio.file.Files;
 import java.util.Arrays;
@@ -36,7 +37,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class LayeringTest {
     private static final String ROOT = "dev.nightjar.";
     private static final List<String> MODULES =
-            List.of("api", "wire", "consensus", "core", "server", "launcher", "testkit", "ctl");
+            List.of("api", "common", "wire", "consensus", "core", "server", "launcher", "testkit", "ctl");
 
     private static final JavaClasses ALL = new ClassFileImporter()
             .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
@@ -52,7 +53,8 @@ class LayeringTest {
 
     @ParameterizedTest
     @CsvSource({
-        "api, wire consensus core server launcher testkit ctl",
+        "api, common wire consensus core server launcher testkit ctl",
+        "common, api wire consensus core server launcher testkit ctl",
         "wire, api consensus core server launcher testkit ctl",
         "consensus, api wire core server launcher testkit ctl",
         "core, wire consensus server launcher testkit ctl",
@@ -77,13 +79,15 @@ class LayeringTest {
     @ParameterizedTest
     @CsvSource({
         "api, com.google.protobuf.. com.google.common.. com.google.api.. io.grpc.. javax.annotation..",
+        "common, org.slf4j.. com.google.errorprone.annotations..",
         "wire, io.netty.. io.grpc.. org.slf4j.. com.google.errorprone.annotations..",
         "consensus, com.alipay.sofa.jraft.. com.google.protobuf.. org.slf4j.. com.google.errorprone.annotations..",
         "core, com.google.protobuf.. org.slf4j.. dev.nightjar.api.. com.google.errorprone.annotations.."
     })
     void a_module_uses_no_libraries_but(String module, String libraries) {
-        String[] allowed =
-                (libraries + " java.. javax.net.ssl.. org.jspecify.annotations.. " + ROOT + module + "..").split(" ");
+        String[] allowed = (libraries + " java.. javax.net.ssl.. org.jspecify.annotations.. dev.nightjar.common.. "
+                        + ROOT + module + "..")
+                .split(" ");
         classes()
                 .that()
                 .resideInAPackage(ROOT + module + "..")
@@ -135,13 +139,27 @@ class LayeringTest {
     })
     void a_package_uses_no_others_of_its_module_but(String module, String name, String others) {
         String[] allowed = Arrays.stream((name + " " + others).strip().split(" "))
-                .map(ROOT::concat)
+                .map(LayeringTest::packagePattern)
                 .toArray(String[]::new);
         noClasses()
                 .that()
-                .resideInAPackage(ROOT + name)
+                .resideInAPackage(packagePattern(name))
                 .should()
                 .dependOnClassesThat(resideInAPackage(ROOT + module + "..").and(resideOutsideOfPackages(allowed)))
+                .check(ALL);
+    }
+
+    /** Matches a package with its sub-packages; the name of a module matches only its root package. */
+    private static String packagePattern(String name) {
+        return ROOT + name + (name.contains(".") ? ".." : "");
+    }
+
+    @Test
+    void packages_are_free_of_cycles() {
+        SlicesRuleDefinition.slices()
+                .matching(ROOT + "(**)")
+                .should()
+                .beFreeOfCycles()
                 .check(ALL);
     }
 
@@ -149,7 +167,7 @@ class LayeringTest {
     void who_knows_passwords_sees_nothing_of_the_state_but_users_and_roles() {
         noClasses()
                 .that()
-                .resideInAPackage("dev.nightjar.server.security")
+                .resideInAPackage("dev.nightjar.server.security..")
                 .should()
                 .dependOnClassesThat(resideInAPackage("dev.nightjar.core..")
                         .and(resideOutsideOfPackages("dev.nightjar.core", "dev.nightjar.core.auth"))
@@ -199,6 +217,7 @@ class LayeringTest {
         noClasses()
                 .that()
                 .resideInAnyPackage(
+                        "dev.nightjar.common..",
                         "dev.nightjar.wire..",
                         "dev.nightjar.consensus..",
                         "dev.nightjar.core..",
