@@ -66,7 +66,8 @@ final class ConfigReader {
                 log,
                 MonitoringFlags.read(flags),
                 MemberFlags.sockets(flags),
-                gates(flags));
+                gates(flags),
+                RequestFlags.maxThrottleDelay(flags));
     }
 
     private static FeatureGates gates(FlagValues flags) throws ConfigException {

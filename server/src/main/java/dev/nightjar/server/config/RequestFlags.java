@@ -6,6 +6,7 @@ package dev.nightjar.server.config;
 
 import static dev.nightjar.server.config.Flag.Section.LIMITS;
 
+import dev.nightjar.common.Throttle;
 import java.time.Duration;
 import java.util.List;
 
@@ -58,6 +59,13 @@ final class RequestFlags {
             "20s",
             "Time after such a ping within which the client must answer. 0 means that the server does not" + " ping.");
 
+    static final Flag<Duration> MAX_THROTTLE_DELAY = new Flag<>(
+            LIMITS,
+            "max-throttle-delay",
+            FlagType.DURATION,
+            GoDuration.format(Throttle.DEFAULT_MAX_DELAY),
+            "Maximum delay between slices of deferrable work (watch dispatch under load, watcher catch-up, compaction, snapshot transfer) while clients are writing. 0 disables throttling. Not an etcd flag.");
+
     static final List<Flag<?>> ALL = List.of(
             MAX_REQUEST_BYTES,
             MAX_TXN_OPS,
@@ -66,7 +74,8 @@ final class RequestFlags {
             WATCH_PROGRESS_NOTIFY_INTERVAL,
             GRPC_KEEPALIVE_MIN_TIME,
             GRPC_KEEPALIVE_INTERVAL,
-            GRPC_KEEPALIVE_TIMEOUT);
+            GRPC_KEEPALIVE_TIMEOUT,
+            MAX_THROTTLE_DELAY);
 
     private static final Duration DEFAULT_PROGRESS_INTERVAL = Duration.ofMinutes(10);
     private static final Duration MIN_PROGRESS_INTERVAL = Duration.ofMillis(100);
@@ -94,6 +103,15 @@ final class RequestFlags {
                 within(flags, MAX_REQUEST_BYTES, Integer.MAX_VALUE - ServerConfig.Requests.MESSAGE_OVERHEAD_BYTES),
                 within(flags, MAX_TXN_OPS, Integer.MAX_VALUE),
                 progress);
+    }
+
+    static Duration maxThrottleDelay(FlagValues flags) throws ConfigException {
+        Duration delay = flags.get(MAX_THROTTLE_DELAY);
+        if (delay.isNegative()) {
+            throw new ConfigException(
+                    "--max-throttle-delay must not be negative (set to " + GoDuration.format(delay) + ")");
+        }
+        return delay;
     }
 
     private static int within(FlagValues flags, Flag<Long> flag, int most) throws ConfigException {

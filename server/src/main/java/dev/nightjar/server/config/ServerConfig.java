@@ -25,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @param monitoring what is measured
  * @param sockets how ports are taken
  * @param features what is switched on and off by name
+ * @param maxThrottleDelay maximum delay between slices of deferrable work; zero disables throttling
  */
 public record ServerConfig(
         Member member,
@@ -38,7 +39,8 @@ public record ServerConfig(
         Log log,
         Monitoring monitoring,
         Sockets sockets,
-        FeatureGates features) {
+        FeatureGates features,
+        Duration maxThrottleDelay) {
 
     /** What etcd takes for a quota of zero: 2 GiB. */
     public static final long DEFAULT_QUOTA_BYTES = 2L * 1024 * 1024 * 1024;

@@ -131,7 +131,8 @@ class EtcdFlagsTest {
             """;
 
     /** What only Nightjar has. */
-    private static final List<String> OURS = List.of("max-unread-bytes", "enable-grpc-reflection", "scrub-interval");
+    private static final List<String> OURS =
+            List.of("max-unread-bytes", "enable-grpc-reflection", "scrub-interval", "max-throttle-delay");
 
     @Test
     void each_flag_of_etcd_is_there_with_its_default_its_variable_and_its_key() throws ConfigException {

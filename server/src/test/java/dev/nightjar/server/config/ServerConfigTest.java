@@ -7,6 +7,7 @@ package dev.nightjar.server.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.Throttle;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -196,5 +197,17 @@ class ServerConfigTest {
         int equals = flags.indexOf('=');
         map.put(flags.substring(0, equals), flags.substring(equals + 1));
         return ServerConfig.of(map);
+    }
+
+    @Test
+    void max_throttle_delay_has_a_default_and_may_be_zero_but_not_negative() throws ConfigException {
+        assertThat(ServerConfig.of(Map.of()).maxThrottleDelay()).isEqualTo(Throttle.DEFAULT_MAX_DELAY);
+        assertThat(ServerConfig.of(Map.of("max-throttle-delay", "0")).maxThrottleDelay())
+                .isZero();
+        assertThat(ServerConfig.of(Map.of("max-throttle-delay", "20ms")).maxThrottleDelay())
+                .hasMillis(20);
+        assertThatThrownBy(() -> ServerConfig.of(Map.of("max-throttle-delay", "-1ms")))
+                .isInstanceOf(ConfigException.class)
+                .hasMessage("--max-throttle-delay must not be negative (set to -1ms)");
     }
 }
