@@ -5,7 +5,7 @@
 package dev.nightjar.embedded;
 
 import dev.nightjar.internal.log.HostLogger;
-import dev.nightjar.server.observe.JsonText;
+import dev.nightjar.server.logging.JsonText;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -20,8 +20,8 @@ import org.slf4j.helpers.MessageFormatter;
 import org.slf4j.spi.LoggingEventAware;
 
 /**
- * Forwards the lines of the server and its libraries to the host's SLF4J and to {@link ServerLog}. Key-value pairs become
- * part of the message, because ordinary patterns do not show them. Thread-safe.
+ * Forwards the lines of the server and its libraries to the host's SLF4J and to {@link ServerLog}. Key-value pairs
+ * become part of the message, because ordinary patterns do not show them. Thread-safe.
  */
 final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEventAware {
     /** Clients choose some values, such as the user name of a failed login. */

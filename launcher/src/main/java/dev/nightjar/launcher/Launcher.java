@@ -6,7 +6,7 @@ package dev.nightjar.launcher;
 
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.observe.Metrics;
+import dev.nightjar.server.metrics.Metrics;
 import java.util.List;
 import java.util.function.Consumer;
 

@@ -8,7 +8,7 @@ import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.observe.Metrics;
+import dev.nightjar.server.metrics.Metrics;
 import java.util.List;
 import java.util.function.Consumer;
 

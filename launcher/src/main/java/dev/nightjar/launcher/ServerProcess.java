@@ -6,14 +6,14 @@ package dev.nightjar.launcher;
 
 import dev.nightjar.launcher.log.LogMarkers;
 import dev.nightjar.server.StartFailure;
+import dev.nightjar.server.config.CommandLine;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.InitialCluster;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.config.ShownArguments;
+import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.node.Identity;
 import dev.nightjar.server.node.MemberRemovedException;
-import dev.nightjar.server.observe.Metrics;
 import dev.nightjar.wire.ListenException;
 import java.nio.file.Path;
 import java.util.List;
@@ -53,7 +53,7 @@ final class ServerProcess {
     /** Starts the server; false if that failed, and the reason is logged. */
     boolean start(List<String> arguments) {
         LOG.atInfo()
-                .addKeyValue("args", withProgram(ShownArguments.of(arguments)))
+                .addKeyValue("args", withProgram(CommandLine.redactSecrets(arguments)))
                 .log("Running: ");
         boolean initialized = tellDirectory();
         LOG.atInfo()

@@ -204,7 +204,7 @@ class ServerProcessTest {
         assertThat(fields("the server cannot start")).containsEntry("error", error);
     }
 
-    private Launcher.Running serve(ServerConfig config, dev.nightjar.server.observe.Metrics metrics) {
+    private Launcher.Running serve(ServerConfig config, dev.nightjar.server.metrics.Metrics metrics) {
         story.add("started");
         return new Served();
     }

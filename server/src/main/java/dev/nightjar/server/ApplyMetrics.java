@@ -7,7 +7,7 @@ package dev.nightjar.server;
 import dev.nightjar.core.apply.ApplyObserver;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
-import dev.nightjar.server.observe.Metrics;
+import dev.nightjar.server.metrics.Metrics;
 import io.prometheus.metrics.core.datapoints.DistributionDataPoint;
 import java.util.HashMap;
 import java.util.Map;

@@ -16,8 +16,8 @@ import dev.nightjar.api.v3lockpb.LockGrpc;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.gateway.Gateway;
+import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.observe.Metrics;
 import dev.nightjar.server.rpc.AuthService;
 import dev.nightjar.server.rpc.Authority;
 import dev.nightjar.server.rpc.CallGuard;
@@ -169,7 +169,8 @@ final class ClientPort {
      * @param wire counts connections, calls and messages
      * @param calls counts calls by kind and client version
      * @param requests is told how long requests took
-     * @param http makes what serves everything but gRPC, given who serves the paths of the JSON gateway, if anybody does
+     * @param http makes what serves everything but gRPC, given who serves the paths of the JSON gateway, if anybody
+     *     does
      * @param tokens of users
      * @param tracing wraps the handlers of methods, which it is given with their names
      * @param budget limits the memory of connections, calls and requests

@@ -6,9 +6,9 @@ package dev.nightjar.server;
 
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.server.observe.Metrics;
-import dev.nightjar.server.observe.NetworkMetrics;
-import dev.nightjar.server.observe.RareLines;
+import dev.nightjar.server.logging.RareLines;
+import dev.nightjar.server.metrics.Metrics;
+import dev.nightjar.server.metrics.NetworkMetrics;
 import java.time.Duration;
 import java.util.concurrent.atomic.LongAdder;
 import org.slf4j.Logger;

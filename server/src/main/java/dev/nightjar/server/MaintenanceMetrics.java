@@ -4,8 +4,8 @@
  */
 package dev.nightjar.server;
 
+import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.node.MaintenanceObserver;
-import dev.nightjar.server.observe.Metrics;
 import java.time.InstantSource;
 
 /** Measures what the store does by itself. Any thread. */

@@ -6,9 +6,9 @@ package dev.nightjar.server;
 
 import dev.nightjar.core.apply.OperationCounts;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.StorageFault;
-import dev.nightjar.server.observe.Metrics;
 
 /** Shows a node's figures: each is read where it lives when somebody asks. Stateless. */
 final class NodeMetrics {

@@ -5,9 +5,9 @@
 package dev.nightjar.server;
 
 import dev.nightjar.consensus.ConsensusStatus;
-import dev.nightjar.server.config.ShownArguments;
+import dev.nightjar.server.config.CommandLine;
+import dev.nightjar.server.metrics.MemoryFigures;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.observe.MemoryFigures;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -30,7 +30,7 @@ final class NodeVariables {
     /** What another program that has the server inside was started with is no business of ours. */
     private static List<String> commandLine() {
         List<String> words = List.of(System.getProperty("sun.java.command", "").split(" ", -1));
-        return words.getFirst().contains(PROGRAM) ? ShownArguments.of(words) : List.of();
+        return words.getFirst().contains(PROGRAM) ? CommandLine.redactSecrets(words) : List.of();
     }
 
     private static Map<String, Object> log(Node node) {

@@ -5,9 +5,9 @@
 package dev.nightjar.server;
 
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.server.metrics.Metrics;
+import dev.nightjar.server.metrics.NetworkMetrics;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.observe.Metrics;
-import dev.nightjar.server.observe.NetworkMetrics;
 import dev.nightjar.server.peer.AddressBook;
 import dev.nightjar.server.peer.PeerObserver;
 import io.prometheus.metrics.core.datapoints.CounterDataPoint;

@@ -10,7 +10,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.AuthChange;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.OperationCounts;
-import dev.nightjar.server.observe.Metrics;
+import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.rpc.RequestObserver;
 import io.prometheus.metrics.core.datapoints.CounterDataPoint;
 import io.prometheus.metrics.core.datapoints.DistributionDataPoint;

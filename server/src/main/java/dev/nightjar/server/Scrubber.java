@@ -5,7 +5,7 @@
 package dev.nightjar.server;
 
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.server.observe.Metrics;
+import dev.nightjar.server.metrics.Metrics;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;

@@ -5,7 +5,7 @@
 package dev.nightjar.server;
 
 import dev.nightjar.core.watch.WatchSurvey;
-import dev.nightjar.server.observe.Metrics;
+import dev.nightjar.server.metrics.Metrics;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;

@@ -7,7 +7,7 @@ package dev.nightjar.server;
 import dev.nightjar.core.watch.StalledStream;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatcherState;
-import dev.nightjar.server.observe.Metrics;
+import dev.nightjar.server.metrics.Metrics;
 import io.prometheus.metrics.core.datapoints.CounterDataPoint;
 import java.util.EnumMap;
 import java.util.Objects;

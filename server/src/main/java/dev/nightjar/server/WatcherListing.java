@@ -10,7 +10,7 @@ import dev.nightjar.core.watch.WatchSurvey;
 import dev.nightjar.core.watch.WatchTotals;
 import dev.nightjar.core.watch.WatcherView;
 import dev.nightjar.server.http.WatcherSource;
-import dev.nightjar.server.observe.JsonText;
+import dev.nightjar.server.logging.JsonText;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;

@@ -12,7 +12,7 @@ import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.observe.Metrics;
+import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.peer.PeerLane;
 import dev.nightjar.server.security.Certificates;
 import dev.nightjar.server.security.TlsEndpoint;

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.core.watch.StalledStream;
 import dev.nightjar.core.watch.StreamView;
 import dev.nightjar.core.watch.WatcherState;
-import dev.nightjar.server.observe.Metrics;
+import dev.nightjar.server.metrics.Metrics;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;

@@ -8,8 +8,8 @@ import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.Surroundings;
 import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.node.MemberRemovedException;
-import dev.nightjar.server.observe.Metrics;
 import dev.nightjar.wire.EventLoops;
 import io.netty.channel.EventLoop;
 import java.nio.file.Path;
@@ -21,11 +21,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One member of a {@link LocalCluster}: runs, stands still, or is down. Any thread; nothing may end it while {@link #start}
- * is under way.
+ * One member of a {@link LocalCluster}: runs, stands still, or is down. Any thread; nothing may end it while
+ * {@link #start} is under way.
  *
- * <p>A member that fails by itself, as one does whose disk has an error, goes down as a process would: {@link #start} it
- * again.
+ * <p>A member that fails by itself, as one does whose disk has an error, goes down as a process would: {@link #start}
+ * it again.
  */
 public final class LocalMember {
     private static final Logger LOG = LoggerFactory.getLogger(LocalMember.class);
@@ -119,7 +119,8 @@ public final class LocalMember {
     }
 
     /**
-     * Starts it and waits until it serves, which needs a majority that runs: {@link LocalCluster#startAll} starts several.
+     * Starts it and waits until it serves, which needs a majority that runs: {@link LocalCluster#startAll} starts
+     * several.
      *
      * @throws StartFailure if it cannot; it is down then
      */
@@ -198,8 +199,8 @@ public final class LocalMember {
     }
 
     /**
-     * Ends it as a loss of power does: nobody is told, nothing is written any more, and what its disk had not made durable
-     * is gone. Returns when it can be started again.
+     * Ends it as a loss of power does: nobody is told, nothing is written any more, and what its disk had not made
+     * durable is gone. Returns when it can be started again.
      */
     public synchronized void kill() {
         Running now = running;

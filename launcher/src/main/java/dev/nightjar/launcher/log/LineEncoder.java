@@ -12,7 +12,7 @@ import ch.qos.logback.core.encoder.EncoderBase;
 import dev.nightjar.core.JsonString;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig.LogFormat;
-import dev.nightjar.server.observe.JsonText;
+import dev.nightjar.server.logging.JsonText;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.List;

@@ -7,6 +7,7 @@ package dev.nightjar.server.config;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,6 +21,9 @@ import org.jspecify.annotations.Nullable;
 public final class CommandLine {
     private static final String LOADED = "loaded server configuration, other configuration command line flags and"
             + " environment variables will be ignored if provided";
+
+    /** Flags whose values are redacted. The user flag is included because it accepts {@code user:password}. */
+    private static final Set<String> SECRET_FLAGS = Set.of("discovery-password", "discovery-user");
 
     private final FlagValues values = new FlagValues();
     private @Nullable String leftOver;
@@ -66,6 +70,24 @@ public final class CommandLine {
             notices.add(failure(e.getMessage()));
         }
         return new StartRequest.Unusable(List.copyOf(notices));
+    }
+
+    /** Returns a copy of {@code arguments} in which secret values are replaced by {@code ***}. */
+    public static List<String> redactSecrets(List<String> arguments) {
+        List<String> redacted = new ArrayList<>(arguments.size());
+        boolean secretFollows = false;
+        for (String argument : arguments) {
+            int equals = argument.indexOf('=');
+            String name = (equals < 0 ? argument : argument.substring(0, equals)).replaceFirst("^--?", "");
+            boolean secret = argument.startsWith("-") && SECRET_FLAGS.contains(name);
+            if (secretFollows) {
+                redacted.add("***");
+            } else {
+                redacted.add(secret && equals >= 0 ? argument.substring(0, equals) + "=***" : argument);
+            }
+            secretFollows = !secretFollows && secret && equals < 0;
+        }
+        return redacted;
     }
 
     /** The file that holds in place of flags and variables; empty if there is none. */

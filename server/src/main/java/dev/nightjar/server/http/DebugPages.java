@@ -5,7 +5,7 @@
 package dev.nightjar.server.http;
 
 import dev.nightjar.core.JsonString;
-import dev.nightjar.server.observe.JsonText;
+import dev.nightjar.server.logging.JsonText;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;
 import java.util.List;

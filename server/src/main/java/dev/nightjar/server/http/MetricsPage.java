@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server.http;
 
-import dev.nightjar.server.observe.Metrics;
+import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.wire.HttpExchange;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

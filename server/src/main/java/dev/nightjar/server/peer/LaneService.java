@@ -5,7 +5,7 @@
 package dev.nightjar.server.peer;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.server.observe.RareLines;
+import dev.nightjar.server.logging.RareLines;
 import dev.nightjar.server.peer.Caller.RefusedException;
 import dev.nightjar.server.peer.PeerNetwork.PeerHandler;
 import dev.nightjar.wire.RawCall;

@@ -5,7 +5,7 @@
 package dev.nightjar.server.peer;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.server.observe.RareLines;
+import dev.nightjar.server.logging.RareLines;
 import java.time.Duration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -6,7 +6,7 @@ package dev.nightjar.server.security;
 
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.TlsConfig;
-import dev.nightjar.server.observe.RareLines;
+import dev.nightjar.server.logging.RareLines;
 import dev.nightjar.wire.WireTls;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
@@ -24,7 +24,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The TLS of one port, or of a member's connections to others, from files that may change meanwhile. Shared by all loops.
+ * The TLS of one port, or of a member's connections to others, from files that may change meanwhile. Shared by all
+ * loops.
  *
  * <p>Each connection looks whether the files are still those that were read, which takes some microseconds; the first
  * one to see a change reads them. Files that cannot be used, as a half-written one, change nothing but the log:

@@ -171,4 +171,26 @@ class CommandLineTest {
         assertThat(request).isInstanceOf(StartRequest.Serve.class);
         return ((StartRequest.Serve) request).config();
     }
+
+    @Test
+    void passwords_are_not_shown() {
+        assertThat(CommandLine.redactSecrets(List.of(
+                        "--name=a",
+                        "--discovery-password=p1",
+                        "-discovery-password",
+                        "p2",
+                        "--discovery-user",
+                        "u:p3",
+                        "--data-dir",
+                        "discovery-user")))
+                .containsExactly(
+                        "--name=a",
+                        "--discovery-password=***",
+                        "-discovery-password",
+                        "***",
+                        "--discovery-user",
+                        "***",
+                        "--data-dir",
+                        "discovery-user");
+    }
 }

@@ -6,7 +6,7 @@ package dev.nightjar.server.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.server.observe.Metrics;
+import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.wire.HttpHandler;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;

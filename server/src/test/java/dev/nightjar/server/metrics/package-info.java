@@ -2,5 +2,6 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Tests of server.observe. */
-package dev.nightjar.server.observe;
+/** Tests of {@code dev.nightjar.server.metrics}. */
+@org.jspecify.annotations.NullMarked
+package dev.nightjar.server.metrics;

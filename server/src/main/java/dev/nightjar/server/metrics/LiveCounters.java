@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.observe;
+package dev.nightjar.server.metrics;
 
 import io.prometheus.metrics.model.registry.Collector;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
@@ -30,7 +30,9 @@ final class LiveCounters {
     private final String[] labels;
     private final ConcurrentSkipListMap<Labels, DoubleSupplier> sources = new ConcurrentSkipListMap<>();
 
-    /** Series that no scrape has seen: their labels are checked for the first one, as a start has a thousand of them. */
+    /**
+     * Series that no scrape has seen: their labels are checked for the first one, as a start has a thousand of them.
+     */
     private final Queue<Series> added = new ConcurrentLinkedQueue<>();
 
     private record Series(String[] values, DoubleSupplier source) {}
