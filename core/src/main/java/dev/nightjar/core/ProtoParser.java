@@ -28,7 +28,9 @@ import java.nio.ByteBuffer;
  * admitted under other limits. Stateless.
  */
 public final class ProtoParser {
-    /** Element limit of requests other than transactions. Their only repeated fields are watch filters and peer URLs. */
+    /**
+     * Element limit of requests other than transactions. Their only repeated fields are watch filters and peer URLs.
+     */
     public static final int MAX_ELEMENTS = 1024;
 
     /**
@@ -140,6 +142,15 @@ public final class ProtoParser {
             if (elements > maxElements) {
                 throw new TooManyElementsException(maxElements);
             }
+        }
+    }
+
+    /** A request has more elements than its limit allows; see {@link ProtoParser}. */
+    public static final class TooManyElementsException extends InvalidProtocolBufferException {
+        private static final long serialVersionUID = 1;
+
+        TooManyElementsException(int maxElements) {
+            super("message has more than " + maxElements + " elements");
         }
     }
 }

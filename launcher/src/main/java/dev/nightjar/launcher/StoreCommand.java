@@ -4,7 +4,7 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.core.mvcc.StoreFigures;
+import dev.nightjar.core.mvcc.offline.StoreFigures;
 import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.config.ConfigException;

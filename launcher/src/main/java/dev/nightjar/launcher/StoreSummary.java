@@ -5,7 +5,7 @@
 package dev.nightjar.launcher;
 
 import dev.nightjar.consensus.ConsensusEngine;
-import dev.nightjar.core.mvcc.StoreFigures;
+import dev.nightjar.core.mvcc.offline.StoreFigures;
 import dev.nightjar.server.node.StoppedMember;
 import java.io.IOException;
 import java.util.ArrayList;

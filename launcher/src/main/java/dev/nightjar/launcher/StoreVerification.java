@@ -7,7 +7,7 @@ package dev.nightjar.launcher;
 import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.LogCheck;
 import dev.nightjar.consensus.LogCorruptException;
-import dev.nightjar.core.mvcc.StoreCheck;
+import dev.nightjar.core.mvcc.offline.StoreCheck;
 import dev.nightjar.core.storage.CheckResult;
 import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.Finding;

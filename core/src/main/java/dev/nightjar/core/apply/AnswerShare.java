@@ -4,8 +4,8 @@
  */
 package dev.nightjar.core.apply;
 
-import dev.nightjar.core.mvcc.DeleteResult;
 import dev.nightjar.core.mvcc.KvView;
+import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
 import java.util.List;
 
 /**

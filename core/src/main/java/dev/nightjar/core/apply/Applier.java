@@ -25,13 +25,13 @@ import dev.nightjar.core.cluster.ClusterVersion;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.Change;
-import dev.nightjar.core.mvcc.DeleteResult;
 import dev.nightjar.core.mvcc.FutureRevisionException;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
 import dev.nightjar.core.mvcc.WriteTxn;
+import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
 import dev.nightjar.core.watch.WatchableStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -149,8 +149,8 @@ public final class Applier {
     }
 
     /**
-     * Replaces everything by a snapshot of a later state, as a batch would that brings it all at once. Watchers get what
-     * they lack from its history, as they do of a batch that is too large to be listed; those who need what it has
+     * Replaces everything by a snapshot of a later state, as a batch would that brings it all at once. Watchers get
+     * what they lack from its history, as they do of a batch that is too large to be listed; those who need what it has
      * compacted are told so.
      *
      * @throws IOException if it is damaged or of no later state; nothing has changed then

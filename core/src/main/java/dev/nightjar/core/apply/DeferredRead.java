@@ -4,8 +4,8 @@
  */
 package dev.nightjar.core.apply;
 
-import dev.nightjar.core.mvcc.ChangedKeys;
 import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.core.mvcc.ReadView.ChangedKeys;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -5,9 +5,9 @@
 package dev.nightjar.core.apply;
 
 import dev.nightjar.core.lease.Lessor;
-import dev.nightjar.core.mvcc.DeleteResult;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.WriteTxn;
+import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
 import java.nio.ByteBuffer;
 
 /**

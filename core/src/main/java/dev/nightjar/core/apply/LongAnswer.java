@@ -8,7 +8,7 @@ import com.google.protobuf.MessageLite;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.core.mvcc.LongRead;
 import dev.nightjar.core.mvcc.MemoryBudget;
-import dev.nightjar.core.mvcc.ReadTooLargeException;
+import dev.nightjar.core.mvcc.RangeCursor.ReadTooLargeException;
 import dev.nightjar.core.mvcc.ReadView;
 import java.util.List;
 

@@ -12,7 +12,6 @@ import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.AuthContent;
 import dev.nightjar.core.bbolt.MalformedDatabaseException;
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.mvcc.RaisedRevision;
 import java.io.IOException;
 
 /**
@@ -44,7 +43,7 @@ public final class RestoredState {
 
     void raise(long revision) {
         if (revision != 0) {
-            RaisedRevision.put(store, revision);
+            store.putRaisedRevision(revision);
         }
     }
 

@@ -9,7 +9,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.bbolt.Database;
-import dev.nightjar.core.mvcc.RevisionKey;
+import dev.nightjar.core.mvcc.EtcdRecord.RevisionKey;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.util.zip.CRC32C;

@@ -6,16 +6,16 @@ package dev.nightjar.core.cluster;
 
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.mvcc.Row;
-import dev.nightjar.core.mvcc.RowTypes;
+import dev.nightjar.core.mvcc.rows.Row;
+import dev.nightjar.core.mvcc.rows.RowTypes;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The version of etcd's API that all members have. The leader raises it when the last of them has a newer one; while a
- * downgrade is asked for it is the one before, so that members and snapshots of that version fit in. Kept as rows of the
- * store. Written by the apply thread, read by any.
+ * downgrade is asked for it is the one before, so that members and snapshots of that version fit in. Kept as rows of
+ * the store. Written by the apply thread, read by any.
  */
 public final class ClusterVersion {
     /** The version of each cluster until its members say otherwise: no release has an older one. */

@@ -6,9 +6,9 @@ package dev.nightjar.core.lease;
 
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
-import dev.nightjar.core.mvcc.Row;
-import dev.nightjar.core.mvcc.RowTable;
-import dev.nightjar.core.mvcc.RowTypes;
+import dev.nightjar.core.mvcc.rows.Row;
+import dev.nightjar.core.mvcc.rows.RowTable;
+import dev.nightjar.core.mvcc.rows.RowTypes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;

@@ -5,8 +5,8 @@
 package dev.nightjar.core.lease;
 
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.mvcc.Row;
-import dev.nightjar.core.mvcc.RowTypes;
+import dev.nightjar.core.mvcc.rows.Row;
+import dev.nightjar.core.mvcc.rows.RowTypes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -26,20 +26,18 @@ import org.jspecify.annotations.Nullable;
 public final class Lessor {
     /*
      * Why a lease lives at least its TTL from when an acknowledged grant or renewal was sent. No step assumes that a
-     * thread, a disk or a message is fast.
-     *
-     * 1. Every timestamp in the log is a reading of the lease clock that the leader of the entry's term took as it
-     *    appended the entry, so after the request was sent. Within a term timestamps never decrease along the log, and
-     *    the clock never runs faster than real time. Hence a timestamp above T + TTL was read more than a TTL after T.
-     * 2. A grant or renewal is acknowledged once its entry is applied and has found the lease. The lease's recorded
-     *    timestamp R is then at least the entry's.
-     * 3. The leader expires a lease only after it has applied a timestamp above the deadline, which is at least R + TTL.
-     *    The expiry command names R and has no effect if a renewal ahead of it in the log has changed R. A later lease
-     *    with the same id has a higher timestamp, because all entries stamped R were applied before the decision.
-     * 4. The one exception to 2: after a read barrier, the leader acknowledges a renewal from memory while its clock is
-     *    at most R + UNRECORDED_MILLIS. No TTL is shorter than that, so by 3 no expiry that names R has been decided,
-     *    and later decisions of this leader see the extended deadline. Every other leader starts with the deadline
-     *    R + UNRECORDED_MILLIS + TTL. An expiry is appended in the term in which it was decided, or not at all.
+     * thread, a disk or a message is fast. 1. Every timestamp in the log is a reading of the lease clock that the
+     * leader of the entry's term took as it appended the entry, so after the request was sent. Within a term timestamps
+     * never decrease along the log, and the clock never runs faster than real time. Hence a timestamp above T + TTL was
+     * read more than a TTL after T. 2. A grant or renewal is acknowledged once its entry is applied and has found the
+     * lease. The lease's recorded timestamp R is then at least the entry's. 3. The leader expires a lease only after it
+     * has applied a timestamp above the deadline, which is at least R + TTL. The expiry command names R and has no
+     * effect if a renewal ahead of it in the log has changed R. A later lease with the same id has a higher timestamp,
+     * because all entries stamped R were applied before the decision. 4. The one exception to 2: after a read barrier,
+     * the leader acknowledges a renewal from memory while its clock is at most R + UNRECORDED_MILLIS. No TTL is shorter
+     * than that, so by 3 no expiry that names R has been decided, and later decisions of this leader see the extended
+     * deadline. Every other leader starts with the deadline R + UNRECORDED_MILLIS + TTL. An expiry is appended in the
+     * term in which it was decided, or not at all.
      */
 
     /** How long after a recorded renewal the leader may renew from memory. At most the shortest TTL. */
@@ -97,8 +95,8 @@ public final class Lessor {
     }
 
     /**
-     * Takes over all leases, and finds out what their rows do not tell: at the start, and after the store was replaced by
-     * a snapshot. Not while this member leads.
+     * Takes over all leases, and finds out what their rows do not tell: at the start, and after the store was replaced
+     * by a snapshot. Not while this member leads.
      *
      * @param table keeps the store's rows of leases now; nobody has attached keys to them
      */

@@ -6,6 +6,9 @@ package dev.nightjar.core.mvcc;
 
 import dev.nightjar.core.storage.RecordType;
 import dev.nightjar.core.storage.StoredRecord;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -164,5 +167,39 @@ public final class Change {
     /** Keeps the previous KeyValue for the next watcher that asks. */
     public void cachePrevious(byte[] encodedKeyValue) {
         previousKeyValue = encodedKeyValue;
+    }
+
+    /**
+     * Keeps changes readable after the scans that showed them have returned, without copying their values. One thread
+     * at a time.
+     */
+    public static final class RetainedChanges implements AutoCloseable {
+        /** Small values are on pages that the scan has already faulted in. */
+        private static final int PAGE_BYTES = 4096;
+
+        private final List<ReadScope> scopes = new ArrayList<>();
+        private @Nullable ReadScope lastScan;
+
+        /**
+         * Keeps the change that is being visited readable until {@link #close}. A large value is read now, so that the
+         * event loop that encodes it does not wait for the disk.
+         */
+        public void add(Change change) {
+            ReadScope scan = change.scope();
+            if (change.keyValueBytes() > PAGE_BYTES) {
+                change.load();
+            } else if (scan != null && scan != lastScan) {
+                scopes.add(Objects.requireNonNull(scan.tryShare(), "the scan has ended"));
+                lastScan = scan;
+            }
+        }
+
+        /** Idempotent. */
+        @Override
+        public void close() {
+            scopes.forEach(ReadScope::close);
+            scopes.clear();
+            lastScan = null;
+        }
     }
 }

@@ -10,7 +10,7 @@ package dev.nightjar.core.mvcc;
  * length is 0 if it is not known, or does not fit. With it a range is measured without a look at the records.
  * Stateless.
  */
-final class ChangeWord {
+public final class ChangeWord {
 
     private static final long TOMBSTONE = 1L << 63;
     private static final long LEASED = 1L << 62;
@@ -20,12 +20,12 @@ final class ChangeWord {
 
     private ChangeWord() {}
 
-    static long put(long revision, boolean leased) {
+    public static long put(long revision, boolean leased) {
         return leased ? revision | LEASED : revision;
     }
 
     /** The word of a put whose record has been measured. */
-    static long withLength(long word, int bodyLength) {
+    public static long withLength(long word, int bodyLength) {
         return bodyLength > MOST_LENGTH ? word : word | (long) bodyLength << LENGTH_SHIFT;
     }
 
@@ -33,7 +33,7 @@ final class ChangeWord {
         return word & ~((long) MOST_LENGTH << LENGTH_SHIFT);
     }
 
-    static int length(long word) {
+    public static int length(long word) {
         return (int) (word >>> LENGTH_SHIFT) & MOST_LENGTH;
     }
 
@@ -41,16 +41,16 @@ final class ChangeWord {
         return revision | TOMBSTONE;
     }
 
-    static long revision(long word) {
+    public static long revision(long word) {
         return word & REVISION;
     }
 
-    static boolean isTombstone(long word) {
+    public static boolean isTombstone(long word) {
         return word < 0;
     }
 
     /** Whether the change attached the key to a lease. */
-    static boolean isLeased(long word) {
+    public static boolean isLeased(long word) {
         return (word & LEASED) != 0;
     }
 }

@@ -7,8 +7,10 @@ package dev.nightjar.core.mvcc;
 import dev.nightjar.core.storage.RecordType;
 import dev.nightjar.core.storage.StoredRecord;
 import dev.nightjar.core.storage.Varint;
+import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -118,5 +120,42 @@ public final class EtcdRecord {
     /** Takes a part of a value. */
     interface Parts {
         void part(MemorySegment memory, long from, long to);
+    }
+
+    /**
+     * The key under which etcd keeps a change; it notes a compaction in the same form. Immutable.
+     *
+     * <pre>
+     *   a put       main revision (8) '_' sub revision (8)
+     *   a delete    main revision (8) '_' sub revision (8) 't'
+     * </pre>
+     *
+     * Numbers are big-endian.
+     */
+    public record RevisionKey(long revision, long sub, boolean tombstone) {
+
+        private static final int PUT_BYTES = 17;
+        private static final int TOMBSTONE_BYTES = 18;
+
+        /** @throws IOException if it is none */
+        public static RevisionKey parse(byte[] key) throws IOException {
+            boolean tombstone = key.length == TOMBSTONE_BYTES;
+            if ((!tombstone && key.length != PUT_BYTES)
+                    || key[Long.BYTES] != '_'
+                    || (tombstone && key[PUT_BYTES] != 't')) {
+                throw new IOException("the file is damaged: a change has no revision");
+            }
+            ByteBuffer numbers = ByteBuffer.wrap(key);
+            return new RevisionKey(numbers.getLong(0), numbers.getLong(Long.BYTES + 1), tombstone);
+        }
+
+        public byte[] bytes() {
+            byte[] key = new byte[tombstone ? TOMBSTONE_BYTES : PUT_BYTES];
+            ByteBuffer.wrap(key).putLong(revision).put((byte) '_').putLong(sub);
+            if (tombstone) {
+                key[PUT_BYTES] = 't';
+            }
+            return key;
+        }
     }
 }

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A key may have a million changes. What is dropped of a long list is taken off the key at once, and its places are
  * told in the steps that follow.
  */
-final class IndexCompaction {
+public final class IndexCompaction {
 
     /** A page with less in it is merged with its neighbour if both fit well into one. */
     private static final int MERGE_BYTES = LeafPages.PAGE_BYTES / 3;
@@ -40,7 +40,7 @@ final class IndexCompaction {
     private int detachedCount;
     private int detachedDropped;
 
-    IndexCompaction(KeyIndex index, long revision) {
+    public IndexCompaction(KeyIndex index, long revision) {
         this.index = index;
         this.pages = index.pages();
         this.history = index.history();
@@ -51,7 +51,7 @@ final class IndexCompaction {
         return revision;
     }
 
-    boolean isDone() {
+    public boolean isDone() {
         return next == null && !isBetweenPlaces();
     }
 
@@ -61,11 +61,11 @@ final class IndexCompaction {
     }
 
     /** Places of the records that the last step dropped. */
-    long[] dropped() {
+    public long[] dropped() {
         return Arrays.copyOf(dropped, droppedCount);
     }
 
-    void step() {
+    public void step() {
         droppedCount = 0;
         if (isBetweenPlaces()) {
             dropDetached();

@@ -8,7 +8,7 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /** Goes through the entries of an index in the order of the keys, while nobody changes it. One thread. */
-final class IndexCursor {
+public final class IndexCursor {
 
     private final KeyIndex index;
     private final LeafPages pages;
@@ -17,16 +17,16 @@ final class IndexCursor {
     private int slot = -1;
     private boolean atEnd;
 
-    IndexCursor(KeyIndex index) {
+    public IndexCursor(KeyIndex index) {
         this.index = index;
         this.pages = index.pages();
         this.page = path.descend(index.root(), new byte[0]);
     }
 
     /** An entry, copied: whatever the index knows of a key. */
-    record Entry(byte[] key, long word, long place, long createRevision, int version, long[] history) {
+    public record Entry(byte[] key, long word, long place, long createRevision, int version, long[] history) {
 
-        boolean sameAs(Entry other) {
+        public boolean sameAs(Entry other) {
             return Arrays.equals(key, other.key)
                     && word == other.word
                     && place == other.place
@@ -37,8 +37,7 @@ final class IndexCursor {
     }
 
     /** The next entry, null behind the last. */
-    @Nullable
-    Entry next() {
+    public @Nullable Entry next() {
         slot++;
         while (!atEnd && slot == pages.count(page)) {
             atEnd = !path.advance();

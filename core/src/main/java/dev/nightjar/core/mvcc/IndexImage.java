@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.storage.ImageWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.ImageReader;
 import java.io.IOException;
@@ -13,7 +14,7 @@ import java.util.concurrent.Executor;
 /**
  * Builds index and rows from an image that {@link IndexImage} wrote. One thread, once.
  */
-final class IndexImageReader {
+public final class IndexImageReader {
 
     private final ImageReader image;
     private final KeyIndex index = new KeyIndex();
@@ -30,7 +31,7 @@ final class IndexImageReader {
      *
      * @param forgottenRevision up to which the index has forgotten what is superseded
      */
-    record Loaded(KeyIndex index, long forgottenRevision) {}
+    public record Loaded(KeyIndex index, long forgottenRevision) {}
 
     /**
      * Reads an image to its end.
@@ -39,7 +40,7 @@ final class IndexImageReader {
      * @param helper may get memory for it meanwhile
      * @throws CorruptStoreException if it is damaged
      */
-    static Loaded load(ImageReader image, Rows rows, Executor helper) throws IOException {
+    public static Loaded load(ImageReader image, Rows rows, Executor helper) throws IOException {
         IndexImageReader reader = new IndexImageReader(image, rows);
         LeafPages pages = reader.index.pages();
         boolean complete = false;

@@ -56,7 +56,7 @@ final class KeptChanges {
         this.bound = bound;
         this.keptAt = keptAt;
         this.lastDeletes = lastDeletes;
-        this.raisedRevision = RaisedRevision.of(store);
+        this.raisedRevision = store.rows().raisedRevision();
         this.next = changes.next();
     }
 

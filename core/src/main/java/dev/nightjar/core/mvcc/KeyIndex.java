@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * Inner nodes know how many existing keys each child holds, so the number of keys below any key is known after one
  * descent, and with it the exact count of any range.
  */
-final class KeyIndex implements AutoCloseable {
+public final class KeyIndex implements AutoCloseable {
 
     /** Version as kept in four bytes; this one means: too large, it is in the record. */
     static final int SATURATED_VERSION = -1;
@@ -39,9 +39,9 @@ final class KeyIndex implements AutoCloseable {
     // What the last write found and did.
 
     /** Change word and place of what the key had before, both 0 if the key did not exist. */
-    long previousWord;
+    public long previousWord;
 
-    long previousPlace;
+    public long previousPlace;
     /** Create revision and version of the key now; the version is unsigned, or {@link #SATURATED_VERSION}. */
     long createRevision;
 
@@ -52,7 +52,7 @@ final class KeyIndex implements AutoCloseable {
     private int newestPage;
     private int newestSlot;
 
-    KeyIndex() {
+    public KeyIndex() {
         root.pages[0] = pages.allocate();
         root.size = 1;
     }
@@ -96,14 +96,14 @@ final class KeyIndex implements AutoCloseable {
      * Enters a put whose create revision and version are known from its record. If the key has a newer change already,
      * as an image may, only the place is noted; so it is with {@link #delete}.
      */
-    void restore(byte[] key, long word, long place, long knownCreateRevision, long knownVersion) {
+    public void restore(byte[] key, long word, long place, long knownCreateRevision, long knownVersion) {
         createRevision = knownCreateRevision;
         version = narrow(knownVersion);
         write(key, version == SATURATED_VERSION ? ChangeWord.withoutLength(word) : word, place);
     }
 
     /** Enters a tombstone. */
-    void delete(byte[] key, long revision, long place) {
+    public void delete(byte[] key, long revision, long place) {
         createRevision = 0;
         version = 0;
         write(key, ChangeWord.tombstone(revision), place);
@@ -337,7 +337,7 @@ final class KeyIndex implements AutoCloseable {
     }
 
     /** Number of keys that exist now. */
-    int count() {
+    public int count() {
         return root.total();
     }
 

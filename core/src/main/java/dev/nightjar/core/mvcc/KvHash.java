@@ -65,11 +65,11 @@ public record KvHash(int hash, long compactedRevision, long revision) {
     }
 
     /**
-     * Whether any key exists at a revision that the index has for the length of this. What etcd writes when it raises the
-     * revision counts as one.
+     * Whether any key exists at a revision that the index has for the length of this. What etcd writes when it raises
+     * the revision counts as one.
      */
     static boolean anyKeyExists(StoreState store, long revision) {
-        if (RaisedRevision.of(store) != 0) {
+        if (store.rows().raisedRevision() != 0) {
             return true;
         }
         KeyScan scan = new KeyScan(new byte[0], null, revision, 1, false);

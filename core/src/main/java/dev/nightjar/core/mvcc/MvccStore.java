@@ -4,9 +4,14 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.rows.Row;
+import dev.nightjar.core.mvcc.rows.RowTable;
+import dev.nightjar.core.mvcc.rows.RowTypes;
+import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.RecordStore;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -35,7 +40,7 @@ import org.jspecify.annotations.Nullable;
 public final class MvccStore implements AutoCloseable {
 
     /** For those who open a store with no thread beside their own. */
-    static final Executor NO_HELPER = task -> {};
+    public static final Executor NO_HELPER = task -> {};
 
     private final BatchGate gate;
     private final StoreChanges changes = new StoreChanges(this);
@@ -44,7 +49,9 @@ public final class MvccStore implements AutoCloseable {
     /** What readers see. Always the same one, unless a snapshot comes from another member. */
     private volatile StoreState state;
 
-    /** What is written to: a later one than readers see only from {@link #install} to {@link #publish}. Apply thread. */
+    /**
+     * What is written to: a later one than readers see only from {@link #install} to {@link #publish}. Apply thread.
+     */
     private StoreState written;
 
     private MvccStore(StoreState state, BatchGate gate, Executor background) {
@@ -302,6 +309,14 @@ public final class MvccStore implements AutoCloseable {
     /** Removes a row; no effect if there is none. */
     public void removeRow(int type, byte[] id) {
         written.batch().removeRow(type, id);
+    }
+
+    /** Records the revision that a restore raised the store to; see {@link Rows#raisedRevision}. */
+    public void putRaisedRevision(long revision) {
+        putRow(
+                RowTypes.RAISED_REVISION,
+                new byte[0],
+                ByteBuffer.allocate(Long.BYTES).putLong(revision).array());
     }
 
     /** A copy of all rows of a type, ascending by id (unsigned bytes) unless a table with another order keeps them. */

@@ -385,4 +385,14 @@ public final class RangeCursor implements LongRead {
             sort.close();
         }
     }
+
+    /** A read would take more memory than its budget has left. */
+    public static final class ReadTooLargeException extends RuntimeException {
+
+        private static final long serialVersionUID = 1;
+
+        ReadTooLargeException() {
+            super("no memory for a sorted read of so many keys", null, false, false);
+        }
+    }
 }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.ReadView.ChangedKeys;
 import dev.nightjar.core.storage.RecordStore;
 import java.util.List;
 import java.util.function.Predicate;

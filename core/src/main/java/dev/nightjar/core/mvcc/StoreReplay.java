@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.StoredRecord;
 import java.nio.ByteBuffer;
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>An index that comes from an image may have some of the changes already, and newer ones of the same keys.
  */
-final class StoreReplay implements RecordStore.Replay {
+public final class StoreReplay implements RecordStore.Replay {
 
     private final KeyIndex index;
     private final Rows rows;
@@ -24,7 +25,7 @@ final class StoreReplay implements RecordStore.Replay {
     /** The rows written since all began to be written anew; null if no such beginning was read. */
     private @Nullable Set<ByteBuffer> anew;
 
-    StoreReplay(KeyIndex index, Rows rows) {
+    public StoreReplay(KeyIndex index, Rows rows) {
         this.index = index;
         this.rows = rows;
     }

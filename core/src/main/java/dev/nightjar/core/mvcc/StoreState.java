@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.rows.RowTable;
+import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.ImageReader;

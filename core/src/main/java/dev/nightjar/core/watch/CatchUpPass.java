@@ -5,8 +5,8 @@
 package dev.nightjar.core.watch;
 
 import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.mvcc.Change.RetainedChanges;
 import dev.nightjar.core.mvcc.ChangeSource;
-import dev.nightjar.core.mvcc.RetainedChanges;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongSupplier;

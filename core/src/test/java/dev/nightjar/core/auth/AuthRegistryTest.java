@@ -21,7 +21,7 @@ import dev.nightjar.api.authpb.User;
 import dev.nightjar.api.etcdserverpb.AuthRoleGrantPermissionRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.mvcc.RowTypes;
+import dev.nightjar.core.mvcc.rows.RowTypes;
 import dev.nightjar.core.storage.MemoryRecordStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -8,7 +8,7 @@ import static dev.nightjar.core.lease.LeaseTable.encodeBody;
 import static dev.nightjar.core.lease.LeaseTable.encodeId;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.mvcc.Row;
+import dev.nightjar.core.mvcc.rows.Row;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;

@@ -15,6 +15,8 @@ import static dev.nightjar.core.mvcc.StoreSteps.putMany;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.core.mvcc.offline.StoreCheck;
+import dev.nightjar.core.mvcc.offline.StoreFigures;
 import dev.nightjar.core.storage.CheckResult;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FileSystem;
@@ -31,16 +33,16 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /** A store with something of everything, and checks of it that see to it that nothing changes. */
-final class CheckedStore {
+public final class CheckedStore {
 
-    static final Path STORE = Path.of("/store");
-    static final Path DATA = STORE.resolve("data-00000001");
-    static final Path IMAGE = DATA.resolve("index");
+    public static final Path STORE = Path.of("/store");
+    public static final Path DATA = STORE.resolve("data-00000001");
+    public static final Path IMAGE = DATA.resolve("index");
 
     private CheckedStore() {}
 
     /** Superseded and deleted keys, packed files, an image, and records behind it. */
-    static void fill(MvccStore store) throws IOException {
+    public static void fill(MvccStore store) throws IOException {
         for (int i = 0; i < 4; i++) {
             putMany(store, 60, "value " + i);
             delete(store, "00000" + i);
@@ -57,7 +59,7 @@ final class CheckedStore {
         delete(store, "000008");
     }
 
-    static void writeImage(MvccStore store) throws IOException {
+    public static void writeImage(MvccStore store) throws IOException {
         boolean more = true;
         while (more) {
             more = store.compaction().imageStep();
@@ -65,15 +67,15 @@ final class CheckedStore {
     }
 
     /** Checks a store and sees to it that nothing changes. */
-    static List<CheckResult> check(HostileFileSystem disk) throws IOException {
+    public static List<CheckResult> check(HostileFileSystem disk) throws IOException {
         return unchanged(disk, STORE, StoreCheck::check);
     }
 
-    interface Check {
+    public interface Check {
         void run(FileSystem files, Path directory, Consumer<CheckResult> report) throws IOException;
     }
 
-    static List<CheckResult> unchanged(HostileFileSystem disk, Path directory, Check check) throws IOException {
+    public static List<CheckResult> unchanged(HostileFileSystem disk, Path directory, Check check) throws IOException {
         List<CheckResult> results = new ArrayList<>();
         Map<Path, String> before = contents(disk, directory);
         disk.stopAfter(0);
@@ -83,7 +85,7 @@ final class CheckedStore {
         return results;
     }
 
-    static Map<Path, String> contents(HostileFileSystem disk, Path directory) {
+    public static Map<Path, String> contents(HostileFileSystem disk, Path directory) {
         Map<Path, String> contents = new TreeMap<>();
         for (String name : disk.list(directory)) {
             Path path = directory.resolve(name);
@@ -97,31 +99,31 @@ final class CheckedStore {
         return contents;
     }
 
-    static List<Finding> findings(HostileFileSystem disk) throws IOException {
+    public static List<Finding> findings(HostileFileSystem disk) throws IOException {
         return check(disk).stream()
                 .flatMap(result -> result.findings().stream())
                 .toList();
     }
 
-    static List<Finding> damages(HostileFileSystem disk) throws IOException {
+    public static List<Finding> damages(HostileFileSystem disk) throws IOException {
         return findings(disk).stream().filter(Finding::isDamage).toList();
     }
 
-    static List<Path> segments(HostileFileSystem disk) {
+    public static List<Path> segments(HostileFileSystem disk) {
         return disk.list(DATA).stream()
                 .filter(name -> name.endsWith(".seg") || name.endsWith(".pack"))
                 .map(DATA::resolve)
                 .toList();
     }
 
-    static void createStore(HostileFileSystem files) throws IOException {
+    public static void createStore(HostileFileSystem files) throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             fill(store);
         }
     }
 
     /** Whether a start, or the scrub that follows it, refuses the store. */
-    static boolean isRefused(HostileFileSystem disk) throws IOException {
+    public static boolean isRefused(HostileFileSystem disk) throws IOException {
         try (MvccStore store = MvccStore.open(log(disk.copy(), "/store"))) {
             StoreSteps.scrub(store);
             return false;

@@ -9,6 +9,7 @@ import static dev.nightjar.core.mvcc.StoreSteps.all;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.storage.MemoryRecordStore;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -20,6 +20,8 @@ import static dev.nightjar.core.mvcc.StoreSteps.text;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
+import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.HostileFileSystem;

@@ -23,6 +23,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
+import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.HostileFileSystem;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -15,6 +15,7 @@ import static dev.nightjar.core.mvcc.StoreSteps.put;
 import static dev.nightjar.core.mvcc.StoreSteps.putMany;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.mvcc.offline.IndexComparison;
 import dev.nightjar.core.storage.HostileFileSystem;
 import java.io.IOException;
 import org.junit.jupiter.api.Tag;

@@ -17,42 +17,42 @@ import java.util.List;
 import java.util.function.BooleanSupplier;
 
 /** Short words for what tests do with a store: keys and values as text, each write its own batch. */
-final class StoreSteps {
+public final class StoreSteps {
 
-    static final byte[] ALL = {0};
-    static final byte[] ONE = {};
-    static final BooleanSupplier NEVER = () -> false;
+    public static final byte[] ALL = {0};
+    public static final byte[] ONE = {};
+    public static final BooleanSupplier NEVER = () -> false;
 
     private StoreSteps() {}
 
-    static SegmentLog log(HostileFileSystem files, String directory) throws IOException {
+    public static SegmentLog log(HostileFileSystem files, String directory) throws IOException {
         return SegmentLog.open(options(files, directory));
     }
 
-    static SegmentLog.Options options(HostileFileSystem files, String directory) {
+    public static SegmentLog.Options options(HostileFileSystem files, String directory) {
         return new SegmentLog.Options(files, Path.of(directory), 4096, 7, Runnable::run);
     }
 
-    static RangeQuery all() {
+    public static RangeQuery all() {
         return RangeQuery.range(ALL, ALL);
     }
 
-    static byte[] bytes(String text) {
+    public static byte[] bytes(String text) {
         return text.getBytes(UTF_8);
     }
 
-    static String text(ByteBuffer buffer) {
+    public static String text(ByteBuffer buffer) {
         return UTF_8.decode(buffer).toString();
     }
 
-    static Change put(MvccStore store, String key, String value) {
+    public static Change put(MvccStore store, String key, String value) {
         WriteTxn txn = store.begin();
         txn.put(bytes(key), ByteBuffer.wrap(bytes(value)), 0);
         txn.end();
         return commit(store).getFirst();
     }
 
-    static Change delete(MvccStore store, String key) {
+    public static Change delete(MvccStore store, String key) {
         WriteTxn txn = store.begin();
         assertThat(txn.delete(bytes(key), ONE).count()).isEqualTo(1);
         txn.end();
@@ -60,7 +60,7 @@ final class StoreSteps {
     }
 
     /** Puts the keys 000000, 000001, … in one transaction. */
-    static void putMany(MvccStore store, int count, String value) {
+    public static void putMany(MvccStore store, int count, String value) {
         WriteTxn txn = store.begin();
         for (int i = 0; i < count; i++) {
             txn.put(bytes("%06d".formatted(i)), ByteBuffer.wrap(bytes(value)), 0);
@@ -70,13 +70,13 @@ final class StoreSteps {
     }
 
     /** Commits and publishes; the applied index counts batches. */
-    static List<Change> commit(MvccStore store) {
+    public static List<Change> commit(MvccStore store) {
         List<Change> changes = store.commit(store.appliedIndex() + 1, 1);
         store.publish();
         return changes;
     }
 
-    static long compactAll(MvccStore store) {
+    public static long compactAll(MvccStore store) {
         boolean more = true;
         while (more) {
             more = store.compaction().forgetStep(Long.MAX_VALUE);
@@ -84,7 +84,7 @@ final class StoreSteps {
         return store.compaction().forgottenRevision();
     }
 
-    static void pack(MvccStore store) throws IOException {
+    public static void pack(MvccStore store) throws IOException {
         boolean more = true;
         while (more) {
             more = store.compaction().packStep(false);
@@ -92,7 +92,7 @@ final class StoreSteps {
     }
 
     /** Runs a whole pass and returns the number of bytes verified. */
-    static long scrub(MvccStore store) throws IOException {
+    public static long scrub(MvccStore store) throws IOException {
         long total = 0;
         for (int bytes = store.compaction().scrubStep();
                 bytes > 0;
@@ -102,7 +102,7 @@ final class StoreSteps {
         return total;
     }
 
-    static void compactAndPack(MvccStore store) throws IOException {
+    public static void compactAndPack(MvccStore store) throws IOException {
         if (store.compactedRevision() < store.currentRevision()) {
             store.compact(store.currentRevision());
             commit(store);
@@ -112,13 +112,13 @@ final class StoreSteps {
     }
 
     /** Puts ten keys in turn, so many times in all. */
-    static void overwrite(MvccStore store, int count) {
+    public static void overwrite(MvccStore store, int count) {
         for (int i = 0; i < count; i++) {
             put(store, "key" + i % 10, "a value of some length " + i);
         }
     }
 
-    static List<Change> scan(MvccStore store, long from) {
+    public static List<Change> scan(MvccStore store, long from) {
         List<Change> changes = new ArrayList<>();
         store.changes().scan(from, store.publishedRevision(), change -> {
             change.load();
@@ -127,23 +127,23 @@ final class StoreSteps {
         return changes;
     }
 
-    static KvView get(MvccStore store, String key) {
+    public static KvView get(MvccStore store, String key) {
         return store.range(RangeQuery.of(bytes(key))).kvs().getFirst();
     }
 
-    static List<String> keys(MvccStore store, RangeQuery query) {
+    public static List<String> keys(MvccStore store, RangeQuery query) {
         return store.range(query).kvs().stream()
                 .map(view -> new String(view.key(), UTF_8))
                 .toList();
     }
 
-    static List<String> rows(MvccStore store, int type) {
+    public static List<String> rows(MvccStore store, int type) {
         return store.rows(type).stream()
                 .map(row -> new String(row.id(), UTF_8) + "=" + new String(row.body(), UTF_8))
                 .toList();
     }
 
-    static List<String> range(MvccStore store, RangeQuery query) {
+    public static List<String> range(MvccStore store, RangeQuery query) {
         return store.range(query).kvs().stream()
                 .map(view -> new String(view.key(), UTF_8) + "=" + text(view.value()))
                 .toList();

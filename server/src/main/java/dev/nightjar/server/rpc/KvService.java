@@ -12,7 +12,7 @@ import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
-import dev.nightjar.core.TooManyElementsException;
+import dev.nightjar.core.ProtoParser.TooManyElementsException;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.PutCommand;
 import dev.nightjar.core.apply.RangeQueries;

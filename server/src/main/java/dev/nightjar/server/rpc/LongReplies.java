@@ -7,7 +7,7 @@ package dev.nightjar.server.rpc;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.LongRead;
 import dev.nightjar.core.mvcc.MemoryBudget;
-import dev.nightjar.core.mvcc.ReadTooLargeException;
+import dev.nightjar.core.mvcc.RangeCursor.ReadTooLargeException;
 import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
 import java.util.concurrent.Executor;

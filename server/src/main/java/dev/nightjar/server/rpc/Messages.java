@@ -7,7 +7,7 @@ package dev.nightjar.server.rpc;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.MessageLite;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.core.TooManyElementsException;
+import dev.nightjar.core.ProtoParser.TooManyElementsException;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;

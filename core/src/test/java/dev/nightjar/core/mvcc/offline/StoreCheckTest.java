@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.offline;
 
 import static dev.nightjar.core.mvcc.CheckedStore.DATA;
 import static dev.nightjar.core.mvcc.CheckedStore.IMAGE;
@@ -19,6 +19,7 @@ import static dev.nightjar.core.mvcc.StoreSteps.log;
 import static dev.nightjar.core.mvcc.StoreSteps.put;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.CheckResult;
 import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.Finding;
@@ -31,7 +32,7 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** Segments, files and the log as a whole; the image is {@link StoreCheckImageTest}'s. */
+/** Segments, files and the log as a whole; the image is {@code StoreCheckImageTest}'s. */
 class StoreCheckTest {
 
     private static final Path COPY = Path.of("/copy");

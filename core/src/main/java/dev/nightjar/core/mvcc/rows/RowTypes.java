@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.rows;
 
 /** All types of rows. The numbers are part of the files' format: no two may be equal, and none may change. */
 public final class RowTypes {

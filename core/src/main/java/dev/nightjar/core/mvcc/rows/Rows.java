@@ -2,14 +2,17 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.rows;
 
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.StoredRecord;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.NoSuchElementException;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Predicate;
@@ -27,12 +30,12 @@ import org.jspecify.annotations.Nullable;
  *                  void, once it is complete
  * </pre>
  */
-final class Rows {
+public final class Rows {
 
-    static final int MAX_TYPE = 0xffff;
+    public static final int MAX_TYPE = 0xffff;
 
     /** Below it they are not worth the write. */
-    static final long MIN_VOID_BYTES = 1 << 20;
+    public static final long MIN_VOID_BYTES = 1 << 20;
 
     /** What is written anew with one frame: as much again as it has, so that there is an end, but within limits. */
     static final int MIN_PIECE_BYTES = 16 << 10;
@@ -51,18 +54,18 @@ final class Rows {
     private @Nullable Iterator<Row> old;
 
     /** @param tables empty ones for types that are not to be kept just as they are */
-    Rows(RowTable... tables) {
+    public Rows(RowTable... tables) {
         for (RowTable table : tables) {
             types.put(table.type(), table);
         }
     }
 
-    void put(int type, byte[] id, byte[] body) {
+    public void put(int type, byte[] id, byte[] body) {
         byte[] before = types.computeIfAbsent(type, SortedRows::new).put(id, body);
         exchange(before == null ? 0 : bytes(id, before), bytes(id, body));
     }
 
-    void remove(int type, byte[] id) {
+    public void remove(int type, byte[] id) {
         RowTable rows = types.get(type);
         byte[] before = rows == null ? null : rows.remove(id);
         if (before != null) {
@@ -77,12 +80,12 @@ final class Rows {
         voidBytes += gone;
     }
 
-    byte @Nullable [] get(int type, byte[] id) {
+    public byte @Nullable [] get(int type, byte[] id) {
         RowTable rows = types.get(type);
         return rows == null ? null : rows.get(id);
     }
 
-    List<Row> all(int type) {
+    public List<Row> all(int type) {
         RowTable rows = types.get(type);
         List<Row> all = new ArrayList<>();
         if (rows != null) {
@@ -92,7 +95,7 @@ final class Rows {
     }
 
     /** Walks over all rows of all types, see {@link RowTable#rows}. */
-    Iterator<Row> all() {
+    public Iterator<Row> all() {
         Iterator<RowTable> tables = types.values().iterator();
         return new Iterator<>() {
             private Iterator<Row> rows = Collections.emptyIterator();
@@ -116,18 +119,27 @@ final class Rows {
     }
 
     /** Bytes of the records of all rows that exist. */
-    long liveBytes() {
+    public long liveBytes() {
         return liveBytes;
     }
 
+    /**
+     * Returns the revision that a restore raised the store to (etcd's {@code --bump-revision}), or 0. No change has
+     * this revision, but etcd writes a record for it, so hashes and backups must include one.
+     */
+    public long raisedRevision() {
+        byte[] row = get(RowTypes.RAISED_REVISION, NOTHING);
+        return row == null ? 0 : ByteBuffer.wrap(row).getLong();
+    }
+
     /** Other limits than a server has: for tests, which have little data. */
-    void limits(long leastVoidBytes, int leastPieceBytes) {
+    public void limits(long leastVoidBytes, int leastPieceBytes) {
         minVoidBytes = leastVoidBytes;
         minPieceBytes = leastPieceBytes;
     }
 
     /** Adds to a frame what is due of writing all rows anew. */
-    void rewrite(Frame frame) {
+    public void rewrite(Frame frame) {
         Iterator<Row> rest = old;
         if (rest == null) {
             if (voidBytes <= Math.max(minVoidBytes, liveBytes)) {
@@ -153,7 +165,7 @@ final class Rows {
     }
 
     /** All rows have been read that were written anew: any other is void. */
-    void retain(Predicate<Row> writtenAnew) {
+    public void retain(Predicate<Row> writtenAnew) {
         all().forEachRemaining(row -> {
             if (!writtenAnew.test(row)) {
                 remove(row.type(), row.id());
@@ -164,5 +176,53 @@ final class Rows {
 
     private static long bytes(byte[] id, byte[] body) {
         return (long) StoredRecord.HEADER_BYTES + id.length + body.length;
+    }
+
+    /** Rows as they are, ascending by id (unsigned bytes). */
+    private static final class SortedRows implements RowTable {
+        private final int type;
+        private final ConcurrentSkipListMap<byte[], byte[]> bodies =
+                new ConcurrentSkipListMap<>(Arrays::compareUnsigned);
+
+        SortedRows(int type) {
+            this.type = type;
+        }
+
+        @Override
+        public int type() {
+            return type;
+        }
+
+        @Override
+        public byte @Nullable [] get(byte[] id) {
+            return bodies.get(id);
+        }
+
+        @Override
+        public byte @Nullable [] put(byte[] id, byte[] body) {
+            return bodies.put(id, body);
+        }
+
+        @Override
+        public byte @Nullable [] remove(byte[] id) {
+            return bodies.remove(id);
+        }
+
+        @Override
+        public Iterator<Row> rows() {
+            Iterator<Map.Entry<byte[], byte[]>> entries = bodies.entrySet().iterator();
+            return new Iterator<>() {
+                @Override
+                public boolean hasNext() {
+                    return entries.hasNext();
+                }
+
+                @Override
+                public Row next() {
+                    Map.Entry<byte[], byte[]> entry = entries.next();
+                    return new Row(type, entry.getKey(), entry.getValue());
+                }
+            };
+        }
     }
 }

@@ -2,8 +2,14 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.offline;
 
+import dev.nightjar.core.mvcc.IndexCompaction;
+import dev.nightjar.core.mvcc.IndexImageReader;
+import dev.nightjar.core.mvcc.KeyIndex;
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.StoreReplay;
+import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.ImageReader;
 import dev.nightjar.core.storage.StoredLog;
 import java.io.IOException;

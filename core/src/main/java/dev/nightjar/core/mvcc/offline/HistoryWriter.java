@@ -2,9 +2,11 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.offline;
 
 import dev.nightjar.api.mvccpb.KeyValue;
+import dev.nightjar.core.mvcc.ChangeWord;
+import dev.nightjar.core.mvcc.KeyIndex;
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.RecordFields;

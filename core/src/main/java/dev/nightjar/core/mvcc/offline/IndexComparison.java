@@ -2,18 +2,22 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.offline;
 
+import dev.nightjar.core.mvcc.ChangeWord;
+import dev.nightjar.core.mvcc.IndexCursor;
+import dev.nightjar.core.mvcc.rows.Row;
+import dev.nightjar.core.mvcc.rows.Rows;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
 /** Compares what an image and the log's end give with what the whole log gives. One thread, once. */
-final class IndexComparison {
+public final class IndexComparison {
 
     /** A wrong image is wrong in many places; these are enough to see in which. */
-    static final int MOST_DIFFERENCES = 10;
+    public static final int MOST_DIFFERENCES = 10;
 
     private final OfflineIndex image;
     private final OfflineIndex log;

@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.rows;
 
 import static dev.nightjar.core.mvcc.StoreSteps.bytes;
 import static dev.nightjar.core.mvcc.StoreSteps.commit;
@@ -12,6 +12,8 @@ import static dev.nightjar.core.mvcc.StoreSteps.put;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.StoreSteps;
 import dev.nightjar.core.storage.HostileFileSystem;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -21,7 +23,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
-/** Many rows. That they survive every fault is {@link StoreFaultTest}'s. */
+/** Many rows. That they survive every fault is {@code StoreFaultTest}'s. */
 class RowsTest {
     private static final int ROWS = 20_000;
     private static final int BATCH = 1000;

@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.rows;
 
 /**
  * One entry of small replicated state (a member, an alarm, a lease): the latest body put for a type and an id.
