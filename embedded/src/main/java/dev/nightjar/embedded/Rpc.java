@@ -16,7 +16,7 @@ import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.server.NightjarServer;
-import dev.nightjar.wire.InProcessResponses;
+import dev.nightjar.wire.inprocess.InProcessResponses;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.time.Duration;
@@ -61,7 +61,9 @@ public final class Rpc {
         return authenticated(attempt -> attempt.call(method, request));
     }
 
-    /** Runs an action, and repeats it after a login if its token was missing or stale. Such an attempt had no effect. */
+    /**
+     * Runs an action, and repeats it after a login if its token was missing or stale. Such an attempt had no effect.
+     */
     <T> T authenticated(Function<Attempt, T> action) {
         long deadline = System.nanoTime() + Math.min(TimeUnit.NANOSECONDS.convert(timeout), Long.MAX_VALUE / 2);
         for (int logins = 0; ; logins++) {

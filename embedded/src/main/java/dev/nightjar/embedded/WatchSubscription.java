@@ -11,7 +11,7 @@ import dev.nightjar.WatchBatch;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.wire.InProcessResponses;
+import dev.nightjar.wire.inprocess.InProcessResponses;
 import io.grpc.Status;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Flow;

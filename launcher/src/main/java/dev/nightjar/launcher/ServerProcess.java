@@ -14,7 +14,7 @@ import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.node.Identity;
 import dev.nightjar.server.node.MemberRemovedException;
-import dev.nightjar.wire.ListenException;
+import dev.nightjar.wire.server.WireServer.ListenException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;

@@ -53,7 +53,7 @@ final class PlaintextStartTest {
             assertThat(process.waitFor(60, TimeUnit.SECONDS)).isTrue();
         }
         List<String> classes = Files.readAllLines(loaded);
-        assertThat(classes).anyMatch(line -> line.contains("dev.nightjar.wire.WireServer"));
+        assertThat(classes).anyMatch(line -> line.contains("dev.nightjar.wire.server.WireServer"));
         assertThat(classes).noneMatch(line -> OF_TLS.matcher(line).find());
     }
 }

@@ -6,9 +6,9 @@ package dev.nightjar.server;
 
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.wire.Encryption;
-import dev.nightjar.wire.ListenException;
-import dev.nightjar.wire.WireServer;
+import dev.nightjar.wire.server.WireServer;
+import dev.nightjar.wire.server.WireServer.Encryption;
+import dev.nightjar.wire.server.WireServer.ListenException;
 import io.netty.channel.unix.DomainSocketAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
@@ -22,8 +22,8 @@ final class ListenAddresses {
     private ListenAddresses() {}
 
     /**
-     * Finds out whether something listens there already. A member must not join a cluster, or lead one, that cannot serve
-     * a moment later.
+     * Finds out whether something listens there already. A member must not join a cluster, or lead one, that cannot
+     * serve a moment later.
      *
      * @throws StartFailure if so
      */

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server;
 
-import dev.nightjar.wire.WireServer;
+import dev.nightjar.wire.server.WireServer;
 import io.netty.channel.EventLoop;
 import java.time.Duration;
 import java.util.List;

@@ -10,7 +10,7 @@ import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.server.security.CertificateMaker;
 import dev.nightjar.server.security.TlsEndpoint;
 import dev.nightjar.server.security.TlsFilesException;
-import dev.nightjar.wire.NativeAccess;
+import dev.nightjar.wire.EventLoops;
 import io.netty.handler.ssl.OpenSsl;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -25,7 +25,7 @@ final class PortTls {
 
     /** Loads the native library, which takes a while, on a thread of its own, so that the ports find it there. */
     static void prepare() {
-        if (!NativeAccess.isEnabled()) {
+        if (!EventLoops.isNativeAccessEnabled()) {
             return;
         }
         Thread.ofPlatform().daemon().name("nightjar-prepare-tls").start(() -> {

@@ -5,6 +5,6 @@
 package dev.nightjar.wire;
 
 /** The event that asks every connection to end when its calls have ended. */
-enum Drain {
+public enum Drain {
     INSTANCE
 }

@@ -70,7 +70,7 @@ public final class EventLoops implements AutoCloseable {
 
     private static boolean canUseEpoll() {
         try {
-            return NativeAccess.isEnabled() && Epoll.isAvailable();
+            return EventLoops.isNativeAccessEnabled() && Epoll.isAvailable();
         } catch (NoClassDefFoundError absent) { // the embedded jar has no epoll classes
             return false;
         }
@@ -86,7 +86,7 @@ public final class EventLoops implements AutoCloseable {
     }
 
     /** Makes loops on NIO, as {@link #create} does where epoll is missing. */
-    static EventLoops createNio(int loops) {
+    public static EventLoops createNio(int loops) {
         return new EventLoops(loops, false);
     }
 
@@ -103,16 +103,16 @@ public final class EventLoops implements AutoCloseable {
         thread.start();
     }
 
-    EventLoopGroup group() {
+    public EventLoopGroup group() {
         return group;
     }
 
-    boolean isEpoll() {
+    public boolean isEpoll() {
         return epoll;
     }
 
     /** The kind of channel that listens on an address. */
-    Class<? extends ServerChannel> serverChannel(SocketAddress address) {
+    public Class<? extends ServerChannel> serverChannel(SocketAddress address) {
         if (address instanceof DomainSocketAddress) {
             return epoll ? EpollServerDomainSocketChannel.class : NioServerDomainSocketChannel.class;
         }
@@ -120,7 +120,7 @@ public final class EventLoops implements AutoCloseable {
     }
 
     /** The kind of channel that connects to an address. */
-    Class<? extends Channel> clientChannel(SocketAddress address) {
+    public Class<? extends Channel> clientChannel(SocketAddress address) {
         if (address instanceof DomainSocketAddress) {
             return epoll ? EpollDomainSocketChannel.class : NioDomainSocketChannel.class;
         }
@@ -128,14 +128,14 @@ public final class EventLoops implements AutoCloseable {
     }
 
     /** The address as the loops' channels take it: NIO names unix sockets by the JDK's class. */
-    SocketAddress nativeAddress(SocketAddress address) {
+    public SocketAddress nativeAddress(SocketAddress address) {
         return address instanceof DomainSocketAddress unix && !epoll
                 ? UnixDomainSocketAddress.of(unix.path())
                 : address;
     }
 
     /** Lets several sockets listen on one port. */
-    ChannelOption<Boolean> reusePort() {
+    public ChannelOption<Boolean> reusePort() {
         return epoll ? UnixChannelOption.SO_REUSEPORT : NioChannelOption.of(StandardSocketOptions.SO_REUSEPORT);
     }
 
@@ -177,5 +177,10 @@ public final class EventLoops implements AutoCloseable {
             threads.add(thread);
             return thread;
         };
+    }
+
+    /** Returns whether native libraries may be used. */
+    public static boolean isNativeAccessEnabled() {
+        return EventLoops.class.getModule().isNativeAccessEnabled();
     }
 }

@@ -41,7 +41,7 @@ import org.slf4j.LoggerFactory;
  * answer is made: reading is how the client's end is noticed.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
-final class Http1Connection extends SimpleChannelInboundHandler<Object> {
+public final class Http1Connection extends SimpleChannelInboundHandler<Object> {
 
     static final String PLAIN_TEXT = "text/plain; charset=utf-8";
     static final String JSON = "application/json";
@@ -89,7 +89,7 @@ final class Http1Connection extends SimpleChannelInboundHandler<Object> {
                 account, () -> evict(channel.pipeline().context(this), RequestBudget.TOO_MANY_BYTES));
     }
 
-    static void addTo(ChannelPipeline pipeline, PortConfig config) {
+    public static void addTo(ChannelPipeline pipeline, PortConfig config) {
         var limits = new HttpDecoderConfig()
                 .setMaxInitialLineLength(MAX_LINE_BYTES)
                 .setMaxHeaderSize(config.limits().maxHeaderListBytes());
@@ -156,8 +156,8 @@ final class Http1Connection extends SimpleChannelInboundHandler<Object> {
     }
 
     /**
-     * Reads what may be the next request, in the loop's next round: a client that has sent thousands ahead leaves others
-     * their turn between them.
+     * Reads what may be the next request, in the loop's next round: a client that has sent thousands ahead leaves
+     * others their turn between them.
      */
     void readNext(ChannelHandlerContext ctx) {
         if (ask()) {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire;
 
+import dev.nightjar.wire.grpc.GrpcHeaders;
 import io.grpc.Metadata;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;

@@ -10,11 +10,11 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Serves one method of a generated service that is made when it is first called. Any loop. */
-final class LazyHandler implements RawHandler {
+public final class LazyHandler implements RawHandler {
     private final Supplier<ServerMethodDefinition<?, ?>> method;
     private @Nullable RawHandler made;
 
-    LazyHandler(Supplier<ServerMethodDefinition<?, ?>> method) {
+    public LazyHandler(Supplier<ServerMethodDefinition<?, ?>> method) {
         this.method = method;
     }
 

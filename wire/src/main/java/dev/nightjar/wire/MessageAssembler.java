@@ -15,15 +15,15 @@ import org.jspecify.annotations.Nullable;
  * several messages, and one message may come in many frames. A message that lies in one frame is handed on as a slice
  * of it; only one that does not is copied together. While the sink does not want messages, bytes are kept as they come.
  */
-final class MessageAssembler {
+public final class MessageAssembler {
 
-    static final int PREFIX_BYTES = 5;
+    public static final int PREFIX_BYTES = 5;
 
     /** Memory is set aside in advance for a message up to this size; a larger one must first show some of its bytes. */
     private static final int MAX_ADVANCE_BYTES = 64 * 1024;
 
     /** Where messages go. */
-    interface Sink {
+    public interface Sink {
         /** Whether a message may be handed on now; asked before each. */
         boolean wantsMessage();
 
@@ -40,7 +40,7 @@ final class MessageAssembler {
     private boolean delivering;
     private boolean dead;
 
-    MessageAssembler(ByteBufAllocator alloc, Sink sink) {
+    public MessageAssembler(ByteBufAllocator alloc, Sink sink) {
         this.alloc = alloc;
         this.sink = sink;
     }
@@ -63,7 +63,7 @@ final class MessageAssembler {
     }
 
     /** Takes a borrowed buffer's bytes. */
-    void accept(ByteBuf data) {
+    public void accept(ByteBuf data) {
         if (delivering) {
             throw new IllegalStateException("bytes came while a message was being handed on");
         }
@@ -100,7 +100,7 @@ final class MessageAssembler {
     }
 
     /** Drops what was kept and takes nothing more. */
-    void close() {
+    public void close() {
         dead = true;
         if (!delivering) {
             drop();

@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.Set;
 
 /** Custom metadata between header blocks and {@link Metadata}; values of {@code -bin} names are base64. Stateless. */
-final class MetadataCodec {
+public final class MetadataCodec {
 
     /** Headers that belong to the protocol and not to the application. */
     private static final Set<String> RESERVED = Set.of(
@@ -65,7 +65,7 @@ final class MetadataCodec {
     }
 
     /** Adds metadata to a header block that is about to be sent. */
-    static void write(Metadata metadata, Http2Headers headers) {
+    public static void write(Metadata metadata, Http2Headers headers) {
         for (String name : metadata.keys()) {
             if (RESERVED.contains(name)) {
                 continue;

@@ -13,7 +13,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** The gRPC methods of a port by request path; immutable. */
-final class MethodTable {
+public final class MethodTable {
 
     /** One method: {@code package.Service/Name} and who serves it. */
     record Method(String fullName, RawHandler handler) {}
@@ -21,7 +21,7 @@ final class MethodTable {
     private final Map<AsciiString, Method> byPath = new HashMap<>();
     private final Set<String> services = new HashSet<>();
 
-    MethodTable(Map<String, RawHandler> handlers) {
+    public MethodTable(Map<String, RawHandler> handlers) {
         handlers.forEach((fullName, handler) -> {
             int slash = fullName.lastIndexOf('/');
             if (slash <= 0 || fullName.startsWith("/")) {

@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * nothing then takes neither memory nor descriptors from those who speak.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // a close cannot fail
-final class Newcomers {
+public final class Newcomers {
 
     private static final Logger LOG = LoggerFactory.getLogger(Newcomers.class);
 
@@ -35,7 +35,7 @@ final class Newcomers {
      * @param patience how long a connection may take
      * @param most how many there may be at a time, on all loops together
      */
-    record Limits(Duration patience, int most) {
+    public record Limits(Duration patience, int most) {
 
         /** As long as etcd waits for a handshake. */
         private static final Duration PATIENCE = Duration.ofSeconds(10);
@@ -48,7 +48,7 @@ final class Newcomers {
         }
 
         /** One loop's share; at least half of a port's connections is left for clients that speak. */
-        int ofLoop(int loops, int maxConnections) {
+        public int ofLoop(int loops, int maxConnections) {
             return Math.max(1, Math.min(most, maxConnections / 2) / loops);
         }
     }
@@ -63,7 +63,7 @@ final class Newcomers {
     private boolean sweeping;
     private long toldNanos;
 
-    Newcomers(EventLoop loop, int most, Duration patience) {
+    public Newcomers(EventLoop loop, int most, Duration patience) {
         this.loop = loop;
         this.most = most;
         patienceNanos = patience.toNanos();
@@ -71,7 +71,7 @@ final class Newcomers {
     }
 
     /** A connection was opened. */
-    void arrived(Channel channel) {
+    public void arrived(Channel channel) {
         long now = System.nanoTime();
         if (deadlines.size() >= most) {
             closeFirst();
@@ -86,7 +86,7 @@ final class Newcomers {
     }
 
     /** It speaks. */
-    void settled(Channel channel) {
+    public void settled(Channel channel) {
         deadlines.remove(channel);
     }
 

@@ -16,17 +16,17 @@ import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /** What a channel tells about its other end, and keeps for it. Stateless. */
-final class Peers {
+public final class Peers {
 
     /** A unix socket's client has no address. */
     private static final SocketAddress UNNAMED = new DomainSocketAddress("");
 
     /** The name of the handler that speaks TLS. Without one, its class need not be there either. */
-    static final String TLS = "tls";
+    public static final String TLS = "tls";
 
     private Peers() {}
 
-    static SocketAddress remoteAddress(Channel channel) {
+    public static SocketAddress remoteAddress(Channel channel) {
         @Nullable SocketAddress address = channel.remoteAddress();
         return address == null ? UNNAMED : address;
     }

@@ -9,7 +9,7 @@ import io.netty.util.AttributeKey;
 import org.jspecify.annotations.Nullable;
 
 /** What every connection of a port shares; immutable. */
-record PortConfig(
+public record PortConfig(
         MethodTable methods,
         HttpHandler http,
         WireLimits limits,
@@ -25,7 +25,7 @@ record PortConfig(
      * Returns a connection's account in the budget; call on its event loop. Before an evicted connection is closed, its
      * pipeline gets {@link RequestBudget#TOO_MANY_CALLS} as a user event.
      */
-    RequestBudget.Account account(Channel channel) {
+    public RequestBudget.Account account(Channel channel) {
         return Peers.shared(channel, ACCOUNT, () -> {
             RequestBudget.Account account = budget.open(channel.eventLoop(), Peers.remoteAddress(channel), () -> {
                 channel.pipeline().fireUserEventTriggered(RequestBudget.TOO_MANY_CALLS);

@@ -15,7 +15,7 @@ import java.time.Duration;
  * @param answers how much memory answers may take
  * @param rstFrames resets that a client may send within {@link #RST_WINDOW_SECONDS}
  */
-record PortTuning(Newcomers.Limits newcomers, Duration headerTimeout, AnswerLimits answers, int rstFrames) {
+public record PortTuning(Newcomers.Limits newcomers, Duration headerTimeout, AnswerLimits answers, int rstFrames) {
 
     /** Window of the reset guard. */
     static final int RST_WINDOW_SECONDS = 30;
@@ -26,7 +26,7 @@ record PortTuning(Newcomers.Limits newcomers, Duration headerTimeout, AnswerLimi
     /** Clients that cancel many short watches send many resets; a flood sends thousands a second. */
     private static final int RST_FRAMES = 50_000;
 
-    static PortTuning defaults() {
+    public static PortTuning defaults() {
         return new PortTuning(Newcomers.Limits.defaults(), HEADER_TIMEOUT, AnswerLimits.defaults(), RST_FRAMES);
     }
 }

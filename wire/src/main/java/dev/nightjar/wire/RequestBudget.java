@@ -49,7 +49,7 @@ public final class RequestBudget {
             Status.RESOURCE_EXHAUSTED.withDescription("too many unfinished requests");
 
     /** Estimated memory of one open call in the transport and the service, without its headers. */
-    static final int CALL_BYTES = 2 << 10;
+    public static final int CALL_BYTES = 2 << 10;
 
     /** Estimated memory of one parsed header, without its name and value. */
     static final int HEADER_BYTES = 96;
@@ -147,12 +147,12 @@ public final class RequestBudget {
      * @param client identifies the connection in the log
      * @param disconnect closes the connection if it is evicted; runs on {@code loop}
      */
-    Account open(ScheduledExecutorService loop, Object client, Runnable disconnect) {
+    public Account open(ScheduledExecutorService loop, Object client, Runnable disconnect) {
         return new Account(loop, client, disconnect);
     }
 
     /** What one connection holds. */
-    final class Account {
+    public final class Account {
         private final ScheduledExecutorService loop;
         private final Object client;
         private final Reservation calls;
@@ -171,22 +171,22 @@ public final class RequestBudget {
         }
 
         /** Moves the connection to the larger pools; its requests follow when they next change size. */
-        void markAuthenticated() {
+        public void markAuthenticated() {
             tier = authenticated;
             calls.set(calls.bytes);
         }
 
         /** Charges memory that the connection already holds; false if it has to be closed. */
-        boolean chargeConnection(long deltaBytes) {
+        public boolean chargeConnection(long deltaBytes) {
             return closed || calls.resize(calls.bytes + deltaBytes, false);
         }
 
         /** Charges a new call; false if it has to be rejected. */
-        boolean tryOpenCall(long bytes) {
+        public boolean tryOpenCall(long bytes) {
             return closed || calls.resize(calls.bytes + bytes, true);
         }
 
-        void closeCall(long bytes) {
+        public void closeCall(long bytes) {
             if (!closed) {
                 calls.set(calls.bytes - bytes);
                 calls.markProgress();
@@ -194,12 +194,12 @@ public final class RequestBudget {
         }
 
         /** Returns an empty reservation for request bytes. Its owner releases it, even after {@link #close}. */
-        Reservation reserve(Runnable onEvicted) {
+        public Reservation reserve(Runnable onEvicted) {
             return new Reservation(this, onEvicted);
         }
 
         /** Releases the connection and its calls. */
-        void close() {
+        public void close() {
             closed = true;
             calls.release();
         }

@@ -13,11 +13,11 @@ import io.netty.handler.codec.http2.Http2ConnectionEncoder;
 import io.netty.handler.codec.http2.Http2Settings;
 
 /** Puts a connection's codec together; used once, on the connection's loop. */
-final class ServerConnectionBuilder
+public final class ServerConnectionBuilder
         extends AbstractHttp2ConnectionHandlerBuilder<ServerConnection, ServerConnectionBuilder> {
 
     /** What a client may send before we have taken it, on one stream and, given back at once, on a connection. */
-    static final int WINDOW_BYTES = 1024 * 1024;
+    public static final int WINDOW_BYTES = 1024 * 1024;
 
     /** Largest frame; small ones let streams take turns. */
     private static final int FRAME_BYTES = 16 * 1024;
@@ -35,7 +35,7 @@ final class ServerConnectionBuilder
         this.turns = turns;
     }
 
-    static ServerConnection build(PortConfig config) {
+    public static ServerConnection build(PortConfig config) {
         var connection = new DefaultHttp2Connection(true, 0);
         connection.local().flowController(new DefaultHttp2LocalFlowController(connection, REFILL_AT, true));
         var turns = new TurnDistributor(connection);

@@ -12,12 +12,12 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /** Serves one method of a generated service: makes a {@link ServiceCall} for each call. Stateless. */
-final class ServiceHandler<Q, R> implements RawHandler {
+public final class ServiceHandler<Q, R> implements RawHandler {
 
     private final ServerMethodDefinition<Q, R> method;
     private final @Nullable Executor executor;
 
-    ServiceHandler(ServerMethodDefinition<Q, R> method, @Nullable Executor executor) {
+    public ServiceHandler(ServerMethodDefinition<Q, R> method, @Nullable Executor executor) {
         this.method = method;
         this.executor = executor;
     }

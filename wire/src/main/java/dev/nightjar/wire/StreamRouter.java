@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire;
 
+import dev.nightjar.wire.grpc.GrpcHeaders;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.handler.codec.http.HttpResponseStatus;
@@ -69,8 +70,8 @@ final class StreamRouter {
         long timeoutNanos = GrpcCall.NO_TIMEOUT;
         @Nullable CharSequence timeout = headers.get(GrpcHeaders.TIMEOUT);
         if (timeout != null) {
-            timeoutNanos = GrpcTimeout.parseNanos(timeout);
-            if (timeoutNanos == GrpcTimeout.MALFORMED) {
+            timeoutNanos = GrpcHeaders.parseTimeoutNanos(timeout);
+            if (timeoutNanos == GrpcHeaders.MALFORMED_TIMEOUT) {
                 Status status = Status.INTERNAL.withDescription("malformed grpc-timeout: \"" + timeout + "\"");
                 refuse(stream, HttpResponseStatus.BAD_REQUEST, status);
                 return;

@@ -18,13 +18,13 @@ import org.jspecify.annotations.Nullable;
  * the loop goes on: a client that reads as fast as we write would otherwise keep the loop busy with one large answer,
  * and requests that came meanwhile, even its own, would wait for the end of it.
  */
-final class TurnDistributor implements StreamByteDistributor {
+public final class TurnDistributor implements StreamByteDistributor {
 
     /** What a stream may write before the next one's turn: one frame. */
     static final int STREAM_TURN_BYTES = 16 * 1024;
 
     /** What a connection may write before the loop's other work: a few hundred microseconds. */
-    static final int CONNECTION_TURN_BYTES = 512 * 1024;
+    public static final int CONNECTION_TURN_BYTES = 512 * 1024;
 
     private final UniformStreamByteDistributor streams;
     private int leftBytes = CONNECTION_TURN_BYTES;

@@ -22,7 +22,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * <p>{@link #LEAST_BYTES} a stream may have whatever others do: it is about one piece, and a stream that reads goes on
  * by pieces.
  */
-final class UnreadBytes {
+public final class UnreadBytes {
     static final int LEAST_BYTES = 32 << 10;
 
     private static final int SHARE = 4;
@@ -40,7 +40,7 @@ final class UnreadBytes {
     }
 
     /** With the budget wanted, or what a process with so much direct memory can bear. */
-    static UnreadBytes of(long wantedBytes, long directMemory) {
+    public static UnreadBytes of(long wantedBytes, long directMemory) {
         return new UnreadBytes(Math.min(wantedBytes, directMemory / PART_OF_MEMORY));
     }
 

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire;
 
+import dev.nightjar.wire.server.WireServer;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -13,13 +14,13 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 
 /** The echo service at the level of bytes; each method says what it does with the client's messages. */
-final class EchoHandlers {
+public final class EchoHandlers {
 
     /** What {@link #hang} saw at the ends of its calls. */
     final LinkedBlockingQueue<Status> cancels = new LinkedBlockingQueue<>();
 
     /** The calls of {@link #hang} that began. */
-    final LinkedBlockingQueue<RawCall> hanging = new LinkedBlockingQueue<>();
+    public final LinkedBlockingQueue<RawCall> hanging = new LinkedBlockingQueue<>();
 
     final List<String> events = new CopyOnWriteArrayList<>();
 

@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Fails a test class that has lost a buffer: collects what Netty's leak detector, set to watch each buffer, reports.
  */
-final class LeakCheck implements BeforeAllCallback, AfterAllCallback {
+public final class LeakCheck implements BeforeAllCallback, AfterAllCallback {
 
     private static final int COLLECTIONS = 3;
 

@@ -8,6 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import dev.nightjar.wire.server.WireServer;
+import dev.nightjar.wire.server.WireServer.ListenException;
 import io.grpc.CallOptions;
 import io.grpc.Metadata;
 import io.grpc.Status;

@@ -7,6 +7,8 @@ package dev.nightjar.wire;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.wire.grpc.GrpcHeaders;
+import dev.nightjar.wire.server.WireServer;
 import io.grpc.Metadata;
 import io.netty.handler.codec.http2.DefaultHttp2Headers;
 import io.netty.handler.codec.http2.Http2Headers;
@@ -21,20 +23,20 @@ class SmallPartsTest {
 
     @Test
     void timeouts_are_read_in_all_units() {
-        assertThat(GrpcTimeout.parseNanos("7n")).isEqualTo(7);
-        assertThat(GrpcTimeout.parseNanos("7u")).isEqualTo(7_000);
-        assertThat(GrpcTimeout.parseNanos("7m")).isEqualTo(7_000_000);
-        assertThat(GrpcTimeout.parseNanos("7S")).isEqualTo(TimeUnit.SECONDS.toNanos(7));
-        assertThat(GrpcTimeout.parseNanos("7M")).isEqualTo(TimeUnit.MINUTES.toNanos(7));
-        assertThat(GrpcTimeout.parseNanos("7H")).isEqualTo(TimeUnit.HOURS.toNanos(7));
-        assertThat(GrpcTimeout.parseNanos("0n")).isZero();
-        assertThat(GrpcTimeout.parseNanos("99999999H")).isEqualTo(Long.MAX_VALUE);
+        assertThat(GrpcHeaders.parseTimeoutNanos("7n")).isEqualTo(7);
+        assertThat(GrpcHeaders.parseTimeoutNanos("7u")).isEqualTo(7_000);
+        assertThat(GrpcHeaders.parseTimeoutNanos("7m")).isEqualTo(7_000_000);
+        assertThat(GrpcHeaders.parseTimeoutNanos("7S")).isEqualTo(TimeUnit.SECONDS.toNanos(7));
+        assertThat(GrpcHeaders.parseTimeoutNanos("7M")).isEqualTo(TimeUnit.MINUTES.toNanos(7));
+        assertThat(GrpcHeaders.parseTimeoutNanos("7H")).isEqualTo(TimeUnit.HOURS.toNanos(7));
+        assertThat(GrpcHeaders.parseTimeoutNanos("0n")).isZero();
+        assertThat(GrpcHeaders.parseTimeoutNanos("99999999H")).isEqualTo(Long.MAX_VALUE);
     }
 
     @Test
     void other_timeouts_are_malformed() {
         for (String text : new String[] {"", "n", "7", "7x", "123456789n", "-1S", "1.5S", "+1S", " 1S"}) {
-            assertThat(GrpcTimeout.parseNanos(text)).as(text).isEqualTo(GrpcTimeout.MALFORMED);
+            assertThat(GrpcHeaders.parseTimeoutNanos(text)).as(text).isEqualTo(GrpcHeaders.MALFORMED_TIMEOUT);
         }
     }
 

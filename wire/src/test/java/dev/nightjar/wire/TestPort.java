@@ -4,6 +4,9 @@
  */
 package dev.nightjar.wire;
 
+import dev.nightjar.wire.server.WireServer;
+import dev.nightjar.wire.server.WireServer.Encryption;
+import dev.nightjar.wire.server.WireServer.ListenException;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
@@ -16,12 +19,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 
 /** A server on a free loopback port with the echo service, and clients of it; closes all of them. */
-final class TestPort implements AutoCloseable {
+public final class TestPort implements AutoCloseable {
 
     private static final InetSocketAddress ANY_PORT = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
 
-    final EventLoops loops;
-    final EchoHandlers echo = new EchoHandlers();
+    public final EventLoops loops;
+    public final EchoHandlers echo = new EchoHandlers();
     final WireServer server;
 
     private final List<ManagedChannel> channels = new ArrayList<>();
@@ -37,24 +40,24 @@ final class TestPort implements AutoCloseable {
         }
     }
 
-    static TestPort open() {
+    public static TestPort open() {
         return open(builder -> builder);
     }
 
-    static TestPort open(UnaryOperator<WireServer.Builder> more) {
+    public static TestPort open(UnaryOperator<WireServer.Builder> more) {
         return new TestPort(EventLoops.create(1), more);
     }
 
     /** One that speaks TLS, alone or besides plaintext. */
-    static TestPort open(Encryption encryption, WireTls tls, UnaryOperator<WireServer.Builder> more) {
+    public static TestPort open(Encryption encryption, WireTls tls, UnaryOperator<WireServer.Builder> more) {
         return open(builder -> more.apply(builder.listen(ANY_PORT, encryption).tls(tls)));
     }
 
-    static TestPort openOn(EventLoops loops, UnaryOperator<WireServer.Builder> more) {
+    public static TestPort openOn(EventLoops loops, UnaryOperator<WireServer.Builder> more) {
         return new TestPort(loops, more);
     }
 
-    InetSocketAddress address() {
+    public InetSocketAddress address() {
         return (InetSocketAddress) server.addresses().getFirst();
     }
 

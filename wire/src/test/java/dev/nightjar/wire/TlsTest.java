@@ -12,6 +12,7 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import ch.qos.logback.core.read.ListAppender;
+import dev.nightjar.wire.server.WireServer.Encryption;
 import io.grpc.CallOptions;
 import io.grpc.netty.GrpcSslContexts;
 import io.grpc.stub.ClientCalls;

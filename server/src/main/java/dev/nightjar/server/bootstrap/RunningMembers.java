@@ -17,7 +17,7 @@ import dev.nightjar.server.node.MemberLostException;
 import dev.nightjar.server.security.TlsEndpoint;
 import dev.nightjar.server.security.TlsFilesException;
 import dev.nightjar.wire.EventLoops;
-import dev.nightjar.wire.PageClient;
+import dev.nightjar.wire.client.PageClient;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.handler.ssl.SslContext;
 import java.net.InetSocketAddress;

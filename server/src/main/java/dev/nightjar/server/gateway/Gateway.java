@@ -4,11 +4,11 @@
  */
 package dev.nightjar.server.gateway;
 
-import dev.nightjar.wire.GrpcTimeout;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.WireObserver;
+import dev.nightjar.wire.grpc.GrpcHeaders;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.netty.handler.codec.http2.DefaultHttp2Headers;
@@ -88,8 +88,8 @@ public final class Gateway implements HttpHandler {
             return;
         }
         String timeout = exchange.header("grpc-timeout");
-        long nanos = timeout == null ? Long.MAX_VALUE : GrpcTimeout.parseNanos(timeout);
-        if (nanos == GrpcTimeout.MALFORMED) {
+        long nanos = timeout == null ? Long.MAX_VALUE : GrpcHeaders.parseTimeoutNanos(timeout);
+        if (nanos == GrpcHeaders.MALFORMED_TIMEOUT) {
             refuse(exchange, Status.INVALID_ARGUMENT.withDescription("invalid grpc-timeout: " + timeout));
             return;
         }

@@ -6,9 +6,9 @@ package dev.nightjar.server.peer;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.wire.EventLoops;
-import dev.nightjar.wire.StreamClient;
 import dev.nightjar.wire.WireLimits;
-import dev.nightjar.wire.WireServer;
+import dev.nightjar.wire.client.StreamClient;
+import dev.nightjar.wire.server.WireServer;
 import io.netty.channel.EventLoop;
 import io.netty.handler.ssl.SslContext;
 import java.nio.ByteBuffer;
@@ -31,8 +31,8 @@ import java.util.function.Supplier;
  * send --> PeerLink, one for each member and lane == HTTP/2 stream ==> the other's port --> LaneService --> handler
  * </pre>
  *
- * <p>The lane for what is urgent is kept open to every member, so that nobody has to connect first when a leader is gone,
- * and so that it is known who can be reached. The others are opened when they are first needed.
+ * <p>The lane for what is urgent is kept open to every member, so that nobody has to connect first when a leader is
+ * gone, and so that it is known who can be reached. The others are opened when they are first needed.
  */
 public final class PeerConnections implements PeerNetwork {
 

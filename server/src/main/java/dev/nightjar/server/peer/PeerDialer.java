@@ -6,8 +6,8 @@ package dev.nightjar.server.peer;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.wire.ClientStream;
-import dev.nightjar.wire.StreamClient;
+import dev.nightjar.wire.client.ClientStream;
+import dev.nightjar.wire.client.StreamClient;
 import io.netty.channel.EventLoop;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.handler.ssl.SslContext;

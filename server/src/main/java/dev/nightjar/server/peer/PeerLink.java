@@ -7,7 +7,7 @@ package dev.nightjar.server.peer;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.server.peer.PeerException.Reason;
-import dev.nightjar.wire.ClientStream;
+import dev.nightjar.wire.client.ClientStream;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
@@ -312,8 +312,8 @@ final class PeerLink implements ClientStream.Listener {
     }
 
     /**
-     * Finds out soon after a connection broke whether that member's process has ended, as a leader's place is free then:
-     * its port refuses, while a machine or a network that is down gives no answer.
+     * Finds out soon after a connection broke whether that member's process has ended, as a leader's place is free
+     * then: its port refuses, while a machine or a network that is down gives no answer.
      */
     private void lookFor(String error, long pauseNanos) {
         if (missing && error.contains("Connection refused")) {

@@ -5,7 +5,7 @@
 package dev.nightjar.server.security;
 
 import dev.nightjar.server.config.TlsConfig;
-import dev.nightjar.wire.NativeAccess;
+import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.WireTls;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
 import io.netty.handler.ssl.ClientAuth;
@@ -100,9 +100,9 @@ final class TlsFiles {
     }
 
     /**
-     * What is spoken with the ports of others that have the same configuration: they are shown the certificate, if there
-     * is one, and have to show one that would be let in here. Certificates that ports have made themselves prove nothing,
-     * so that any will do.
+     * What is spoken with the ports of others that have the same configuration: they are shown the certificate, if
+     * there is one, and have to show one that would be let in here. Certificates that ports have made themselves prove
+     * nothing, so that any will do.
      *
      * @param serverName whom theirs are for; empty for the host that is called
      * @param protocols what is spoken on these connections
@@ -161,7 +161,7 @@ final class TlsFiles {
                     .ciphers(suites(), SupportedCipherSuiteFilter.INSTANCE)
                     .sessionTimeout(SESSION_SECONDS);
             // The others' keys are not known yet, but are mostly of their authority's kind.
-            if (!NativeAccess.isEnabled()
+            if (!EventLoops.isNativeAccessEnabled()
                     || Stream.concat(chain.stream(), authorities.stream()).anyMatch(TlsPem::hasKeyForJavaOnly)) {
                 builder.sslProvider(SslProvider.JDK);
             }

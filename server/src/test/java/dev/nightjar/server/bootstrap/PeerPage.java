@@ -4,11 +4,11 @@
  */
 package dev.nightjar.server.bootstrap;
 
-import dev.nightjar.wire.Encryption;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
-import dev.nightjar.wire.WireServer;
 import dev.nightjar.wire.WireTls;
+import dev.nightjar.wire.server.WireServer;
+import dev.nightjar.wire.server.WireServer.Encryption;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;

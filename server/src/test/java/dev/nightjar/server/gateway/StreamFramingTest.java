@@ -16,7 +16,7 @@ import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.WireObserver;
-import dev.nightjar.wire.WireServer;
+import dev.nightjar.wire.server.WireServer;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;

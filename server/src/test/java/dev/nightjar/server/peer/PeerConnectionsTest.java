@@ -11,8 +11,8 @@ import dev.nightjar.server.LogLines;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.peer.PeerException.Reason;
 import dev.nightjar.server.peer.TestPeers.Peer;
-import dev.nightjar.wire.ClientStream;
-import dev.nightjar.wire.StreamClient;
+import dev.nightjar.wire.client.ClientStream;
+import dev.nightjar.wire.client.StreamClient;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -274,7 +274,7 @@ class PeerConnectionsTest {
         half[4] = 100;
         stream.send(half);
         stream.close();
-        assertThat(stream.closed.get(60, TimeUnit.SECONDS)).isEqualTo("closed on this side");
+        assertThat(stream.closed.get(60, TimeUnit.SECONDS)).isEqualTo("closed locally");
         assertThat(send(one, TWO, number(3)).get(60, TimeUnit.SECONDS)).isEqualTo(number(3));
         assertThat(seen).containsExactly(Integer.BYTES);
     }

@@ -6,10 +6,10 @@ package dev.nightjar.server.peer;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.wire.Encryption;
 import dev.nightjar.wire.EventLoops;
-import dev.nightjar.wire.WireServer;
 import dev.nightjar.wire.WireTls;
+import dev.nightjar.wire.server.WireServer;
+import dev.nightjar.wire.server.WireServer.Encryption;
 import io.netty.handler.ssl.SslContext;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -21,7 +21,7 @@ import dev.nightjar.server.node.NodeObservers;
 import dev.nightjar.server.node.NodeSettings;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.wire.EventLoops;
-import dev.nightjar.wire.WireServer;
+import dev.nightjar.wire.server.WireServer;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.StreamObserver;

@@ -18,7 +18,7 @@ import dev.nightjar.verify.driver.Ports;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import dev.nightjar.wire.EventLoops;
-import dev.nightjar.wire.PageClient;
+import dev.nightjar.wire.client.PageClient;
 import io.grpc.ChannelCredentials;
 import io.grpc.Grpc;
 import io.grpc.ManagedChannel;

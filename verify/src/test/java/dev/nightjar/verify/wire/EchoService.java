@@ -6,7 +6,7 @@ package dev.nightjar.verify.wire;
 
 import dev.nightjar.verify.driver.BytesCall;
 import dev.nightjar.wire.RawCall;
-import dev.nightjar.wire.WireServer;
+import dev.nightjar.wire.server.WireServer;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.WireLimits;
-import dev.nightjar.wire.WireServer;
+import dev.nightjar.wire.server.WireServer;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;

@@ -2,8 +2,14 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.wire;
+package dev.nightjar.wire.server;
 
+import dev.nightjar.wire.Drain;
+import dev.nightjar.wire.Http1Connection;
+import dev.nightjar.wire.Newcomers;
+import dev.nightjar.wire.PortConfig;
+import dev.nightjar.wire.ServerConnectionBuilder;
+import dev.nightjar.wire.server.WireServer.Encryption;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.ByteToMessageDecoder;

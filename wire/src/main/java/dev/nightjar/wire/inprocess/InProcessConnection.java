@@ -2,8 +2,10 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.wire;
+package dev.nightjar.wire.inprocess;
 
+import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.WireObserver;
 import io.grpc.Status;
 import io.netty.channel.EventLoop;
 import io.netty.channel.local.LocalAddress;

@@ -2,8 +2,11 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.wire;
+package dev.nightjar.wire.client;
 
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.Peers;
+import dev.nightjar.wire.grpc.GrpcHeaders;
 import io.grpc.Status;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -26,8 +29,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Opens long-lived gRPC calls to other servers. Each has a connection of its own, so that the bytes of one never hold up
- * another. Immutable.
+ * Opens long-lived gRPC calls to other servers. Each has a connection of its own, so that the bytes of one never hold
+ * up another. Immutable.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // whether a connection comes about is told to the call's listener
 public final class StreamClient {
@@ -51,7 +54,7 @@ public final class StreamClient {
      *
      * @param address unresolved, if there is only a name
      * @param fullMethod {@code package.Service/Name}
-     * @param tls null for plaintext; it must offer {@code h2}, as {@link WireTls#alpn} does
+     * @param tls null for plaintext; it must offer {@code h2}, as {@code WireTls.alpn} does
      * @param attempt counts earlier failures, so that each address of a name gets its turn to be tried first
      * @param fallback is tried after the addresses of a name, also if the name does not resolve
      */

@@ -2,8 +2,10 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.wire;
+package dev.nightjar.wire.client;
 
+import dev.nightjar.wire.MessageAssembler;
+import dev.nightjar.wire.grpc.GrpcHeaders;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
@@ -43,7 +45,7 @@ final class ClientConnection extends Http2ConnectionHandler implements ClientStr
     private static final Status GONE = Status.UNAVAILABLE.withDescription("the connection was closed");
     private static final Status SILENT = Status.UNAVAILABLE.withDescription("the server gives no sign of life");
     private static final Status LATE = Status.UNAVAILABLE.withDescription("the server has not accepted in time");
-    private static final Status CLOSED_HERE = Status.UNAVAILABLE.withDescription("closed on this side");
+    private static final Status CLOSED_HERE = Status.UNAVAILABLE.withDescription("closed locally");
 
     private static final long PING = 0x7468_6572_653f_3f3fL;
 

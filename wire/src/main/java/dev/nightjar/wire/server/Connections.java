@@ -2,8 +2,12 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.wire;
+package dev.nightjar.wire.server;
 
+import dev.nightjar.wire.Drain;
+import dev.nightjar.wire.Newcomers;
+import dev.nightjar.wire.PortConfig;
+import dev.nightjar.wire.WireObserver;
 import io.netty.channel.Channel;
 import io.netty.channel.EventLoop;
 import io.netty.channel.group.ChannelGroup;

@@ -2,8 +2,11 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.wire;
+package dev.nightjar.wire.inprocess;
 
+import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.RawHandler;
+import dev.nightjar.wire.RequestBudget;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;

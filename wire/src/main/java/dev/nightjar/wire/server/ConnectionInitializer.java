@@ -2,8 +2,11 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.wire;
+package dev.nightjar.wire.server;
 
+import dev.nightjar.wire.Newcomers;
+import dev.nightjar.wire.PortConfig;
+import dev.nightjar.wire.server.WireServer.Encryption;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelInitializer;
 

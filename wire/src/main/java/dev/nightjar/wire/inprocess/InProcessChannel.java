@@ -2,8 +2,12 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.wire;
+package dev.nightjar.wire.inprocess;
 
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.RawHandler;
+import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.WireObserver;
 import io.grpc.Status;
 import io.netty.channel.EventLoop;
 import io.netty.handler.codec.http2.DefaultHttp2Headers;

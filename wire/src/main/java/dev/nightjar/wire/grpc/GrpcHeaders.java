@@ -2,8 +2,9 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.wire;
+package dev.nightjar.wire.grpc;
 
+import dev.nightjar.wire.MetadataCodec;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.handler.codec.http2.DefaultHttp2Headers;
@@ -13,27 +14,27 @@ import io.netty.util.AsciiString;
 import java.nio.charset.StandardCharsets;
 
 /** Names, constant header blocks, and the blocks that begin and end an answer. Stateless. */
-final class GrpcHeaders {
+public final class GrpcHeaders {
 
-    static final AsciiString CONTENT_TYPE = AsciiString.cached("content-type");
-    static final AsciiString GRPC = AsciiString.cached("application/grpc");
-    static final AsciiString TIMEOUT = AsciiString.cached("grpc-timeout");
-    static final AsciiString ENCODING = AsciiString.cached("grpc-encoding");
+    public static final AsciiString CONTENT_TYPE = AsciiString.cached("content-type");
+    public static final AsciiString GRPC = AsciiString.cached("application/grpc");
+    public static final AsciiString TIMEOUT = AsciiString.cached("grpc-timeout");
+    public static final AsciiString ENCODING = AsciiString.cached("grpc-encoding");
     static final AsciiString ACCEPT_ENCODING = AsciiString.cached("grpc-accept-encoding");
-    static final AsciiString STATUS = AsciiString.cached("grpc-status");
-    static final AsciiString MESSAGE = AsciiString.cached("grpc-message");
-    static final AsciiString GZIP = AsciiString.cached("gzip");
-    static final AsciiString IDENTITY = AsciiString.cached("identity");
+    public static final AsciiString STATUS = AsciiString.cached("grpc-status");
+    public static final AsciiString MESSAGE = AsciiString.cached("grpc-message");
+    public static final AsciiString GZIP = AsciiString.cached("gzip");
+    public static final AsciiString IDENTITY = AsciiString.cached("identity");
     static final AsciiString SUPPORTED_ENCODINGS = AsciiString.cached("gzip,identity");
-    static final AsciiString POST = AsciiString.cached("POST");
+    public static final AsciiString POST = AsciiString.cached("POST");
 
     private static final AsciiString OK_200 = AsciiString.cached("200");
 
     /** Begins an ordinary answer. */
-    static final Http2Headers BEGIN = ReadOnlyHttp2Headers.serverHeaders(false, OK_200, CONTENT_TYPE, GRPC);
+    public static final Http2Headers BEGIN = ReadOnlyHttp2Headers.serverHeaders(false, OK_200, CONTENT_TYPE, GRPC);
 
     /** Begins an answer with compressed messages. */
-    static final Http2Headers BEGIN_GZIP =
+    public static final Http2Headers BEGIN_GZIP =
             ReadOnlyHttp2Headers.serverHeaders(false, OK_200, CONTENT_TYPE, GRPC, ENCODING, GZIP);
 
     /** Ends a successful answer. */
@@ -47,7 +48,7 @@ final class GrpcHeaders {
     /**
      * Whether a content-type names gRPC, with or without a suffix for the message format; gRPC-Web is another thing.
      */
-    static boolean isGrpc(CharSequence contentType) {
+    public static boolean isGrpc(CharSequence contentType) {
         int length = GRPC.length();
         if (contentType.length() < length || !AsciiString.regionMatches(contentType, true, 0, GRPC, 0, length)) {
             return false;
@@ -60,7 +61,7 @@ final class GrpcHeaders {
     }
 
     /** The block that begins an answer with metadata. */
-    static Http2Headers begin(boolean gzip, Metadata metadata) {
+    public static Http2Headers begin(boolean gzip, Metadata metadata) {
         if (metadata.keys().isEmpty()) {
             return gzip ? BEGIN_GZIP : BEGIN;
         }
@@ -73,7 +74,7 @@ final class GrpcHeaders {
     }
 
     /** The block that ends an answer. */
-    static Http2Headers end(Status status, Metadata trailers) {
+    public static Http2Headers end(Status status, Metadata trailers) {
         if (status.isOk() && status.getDescription() == null && trailers.keys().isEmpty()) {
             return END_OK;
         }
@@ -81,7 +82,7 @@ final class GrpcHeaders {
     }
 
     /** The single block of an answer that consists of its end. */
-    static Http2Headers endOnly(int httpStatus, Status status, Metadata trailers) {
+    public static Http2Headers endOnly(int httpStatus, Status status, Metadata trailers) {
         Http2Headers headers = new DefaultHttp2Headers(false)
                 .status(AsciiString.of(Integer.toString(httpStatus)))
                 .set(CONTENT_TYPE, GRPC);
@@ -102,7 +103,7 @@ final class GrpcHeaders {
     }
 
     /** Everything but printable ASCII without the percent sign becomes {@code %XX} of its UTF-8 bytes. */
-    static CharSequence percentEncode(String text) {
+    public static CharSequence percentEncode(String text) {
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
         var out = new StringBuilder(bytes.length + 16);
         for (byte b : bytes) {
@@ -121,5 +122,41 @@ final class GrpcHeaders {
             codes[i] = AsciiString.cached(Integer.toString(i));
         }
         return codes;
+    }
+
+    public static final long MALFORMED_TIMEOUT = -1;
+    private static final int MAX_DIGITS = 8;
+
+    /** Nanoseconds, at most {@link Long#MAX_VALUE}, or {@link #MALFORMED_TIMEOUT}. */
+    public static long parseTimeoutNanos(CharSequence text) {
+        int digits = text.length() - 1;
+        if (digits < 1 || digits > MAX_DIGITS) {
+            return MALFORMED_TIMEOUT;
+        }
+        long value = 0;
+        for (int i = 0; i < digits; i++) {
+            char c = text.charAt(i);
+            if (c < '0' || c > '9') {
+                return MALFORMED_TIMEOUT;
+            }
+            value = value * 10 + (c - '0');
+        }
+        long unit = unitNanos(text.charAt(digits));
+        if (unit == MALFORMED_TIMEOUT) {
+            return MALFORMED_TIMEOUT;
+        }
+        return value > Long.MAX_VALUE / unit ? Long.MAX_VALUE : value * unit;
+    }
+
+    private static long unitNanos(char unit) {
+        return switch (unit) {
+            case 'n' -> 1L;
+            case 'u' -> 1_000L;
+            case 'm' -> 1_000_000L;
+            case 'S' -> 1_000_000_000L;
+            case 'M' -> 60_000_000_000L;
+            case 'H' -> 3_600_000_000_000L;
+            default -> MALFORMED_TIMEOUT;
+        };
     }
 }

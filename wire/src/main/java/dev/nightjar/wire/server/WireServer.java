@@ -2,8 +2,23 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.wire;
+package dev.nightjar.wire.server;
 
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.HttpHandler;
+import dev.nightjar.wire.LazyHandler;
+import dev.nightjar.wire.MessageAssembler;
+import dev.nightjar.wire.MethodTable;
+import dev.nightjar.wire.PortConfig;
+import dev.nightjar.wire.PortTuning;
+import dev.nightjar.wire.RawHandler;
+import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.ServiceHandler;
+import dev.nightjar.wire.TurnDistributor;
+import dev.nightjar.wire.UnreadBytes;
+import dev.nightjar.wire.WireLimits;
+import dev.nightjar.wire.WireObserver;
+import dev.nightjar.wire.WireTls;
 import io.grpc.ServerMethodDefinition;
 import io.grpc.ServerServiceDefinition;
 import io.netty.bootstrap.ServerBootstrap;
@@ -17,6 +32,7 @@ import io.netty.channel.epoll.EpollChannelOption;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.util.internal.PlatformDependent;
 import java.io.IOException;
+import java.net.Inet6Address;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.net.StandardSocketOptions;
@@ -31,6 +47,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -297,7 +314,7 @@ public final class WireServer {
             return this;
         }
 
-        Builder tuning(PortTuning chosen) {
+        public Builder tuning(PortTuning chosen) {
             tuning = chosen;
             return this;
         }
@@ -333,6 +350,61 @@ public final class WireServer {
                 throw e;
             }
             return server;
+        }
+    }
+
+    /** What may be spoken at a place that is listened on. */
+    public enum Encryption {
+        /** Plaintext alone. */
+        NONE,
+        /** Plaintext or TLS, as the first byte of each connection says. */
+        OPTIONAL,
+        /** TLS alone. */
+        REQUIRED
+    }
+
+    /**
+     * An address could not be listened on. The message reads like
+     * {@code listen tcp 127.0.0.1:80: bind: permission denied}.
+     */
+    public static final class ListenException extends IOException {
+
+        private final transient SocketAddress address;
+
+        ListenException(SocketAddress address, Throwable cause) {
+            super("listen " + name(address) + ": " + reason(address, cause), cause);
+            this.address = address;
+        }
+
+        /** The address that was asked for. */
+        public SocketAddress address() {
+            return address;
+        }
+
+        private static String name(SocketAddress address) {
+            return switch (address) {
+                case DomainSocketAddress unix -> "unix " + unix.path();
+                case InetSocketAddress inet -> "tcp " + host(inet) + ":" + inet.getPort();
+                default -> address.toString();
+            };
+        }
+
+        private static String host(InetSocketAddress inet) {
+            String host = inet.getHostString();
+            boolean bare = inet.getAddress() instanceof Inet6Address && host.indexOf(':') >= 0;
+            return bare ? "[" + host + "]" : host;
+        }
+
+        private static String reason(SocketAddress address, Throwable cause) {
+            if (address instanceof InetSocketAddress inet && inet.isUnresolved()) {
+                return "lookup " + inet.getHostString() + ": no such host";
+            }
+            String text = cause.getMessage();
+            if (text == null) {
+                return "bind: " + cause;
+            }
+            String last = text.substring(text.lastIndexOf(": ") + 1).trim();
+            return "bind: " + last.toLowerCase(Locale.ROOT);
         }
     }
 }

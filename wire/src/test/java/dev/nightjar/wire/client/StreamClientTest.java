@@ -2,10 +2,19 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.wire;
+package dev.nightjar.wire.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.wire.Bytes;
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.LeakCheck;
+import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.RawHandler;
+import dev.nightjar.wire.ServerConnectionBuilder;
+import dev.nightjar.wire.TestPort;
+import dev.nightjar.wire.WireTls;
+import dev.nightjar.wire.server.WireServer.Encryption;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -117,7 +126,7 @@ class StreamClientTest {
                 }
                 call.close();
                 assertThat(call.closed.get(60, TimeUnit.SECONDS).getDescription())
-                        .isEqualTo("closed on this side");
+                        .isEqualTo("closed locally");
             }
         }
     }
