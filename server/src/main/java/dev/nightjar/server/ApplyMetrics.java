@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server;
 
-import dev.nightjar.core.apply.ApplyObserver;
+import dev.nightjar.core.apply.Applier.ApplyObserver;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.server.metrics.Metrics;

@@ -13,6 +13,7 @@ import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.health.HealthGrpc;
 import dev.nightjar.api.v3electionpb.ElectionGrpc;
 import dev.nightjar.api.v3lockpb.LockGrpc;
+import dev.nightjar.common.Throttle;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.gateway.Gateway;
@@ -20,13 +21,12 @@ import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.rpc.AuthService;
 import dev.nightjar.server.rpc.Authority;
-import dev.nightjar.server.rpc.CallGuard;
+import dev.nightjar.server.rpc.CallInterceptor;
 import dev.nightjar.server.rpc.ClusterService;
 import dev.nightjar.server.rpc.ElectionService;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.HealthService;
 import dev.nightjar.server.rpc.KvService;
-import dev.nightjar.server.rpc.LeaderBoundStreams;
 import dev.nightjar.server.rpc.LeaseService;
 import dev.nightjar.server.rpc.LockService;
 import dev.nightjar.server.rpc.MaintenanceService;
@@ -99,21 +99,20 @@ final class ClientPort {
         LeaseService leases = new LeaseService(
                 node, headers, authority, observer, config.raft().electionTimeout());
         Predicate<String> hasLeader = method -> method.equals(KEEP_ALIVE) ? node.canRenewLeases() : node.leaderKnown();
-        CallGuard guard = new CallGuard(node::isLearner, hasLeader, outside.calls());
-        LeaderBoundStreams streams = new LeaderBoundStreams(hasLeader);
+        CallInterceptor interceptor = new CallInterceptor(node::isLearner, hasLeader, outside.calls());
         long lookMillis = config.raft().electionTimeout().toMillis();
         var _ = loops.all()
                 .getFirst()
-                .scheduleWithFixedDelay(streams::look, lookMillis, lookMillis, TimeUnit.MILLISECONDS);
+                .scheduleWithFixedDelay(interceptor::monitorLeader, lookMillis, lookMillis, TimeUnit.MILLISECONDS);
         Map<String, RawHandler> handlers = new Services(
-                        guard, streams, authority, config.monitoring().slowRequest())
+                        interceptor, authority, config.monitoring().slowRequest())
                 .add(new KvService(node, headers, authority, observer, requestLimits))
                 .add(new WatchServer(node, headers, observer))
                 .add(leases)
                 .add(new LockService(node, headers, leases, authority, maxSize))
                 .add(new ElectionService(node, headers, leases, authority, maxSize))
                 .add(new AuthService(node, headers, observer, tokens, passwords, maxSize))
-                .add(new MaintenanceService(node, headers))
+                .add(new MaintenanceService(node, headers, Throttle.DEFAULT_MAX_DELAY))
                 .add(new ClusterService(node, headers, config.cluster().changes(), InstantSource.system(), observer))
                 .handlers();
         handlers.replaceAll(outside.tracing());
@@ -177,7 +176,7 @@ final class ClientPort {
      */
     record Outside(
             WireObserver wire,
-            CallGuard.Counter calls,
+            CallInterceptor.Counter calls,
             RequestObserver requests,
             Function<@Nullable HttpHandler, HttpHandler> http,
             Tokens tokens,

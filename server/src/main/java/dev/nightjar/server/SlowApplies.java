@@ -6,7 +6,6 @@ package dev.nightjar.server;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
-import dev.nightjar.core.apply.CommandText;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.RequestText;
 import dev.nightjar.core.apply.Result;
@@ -39,7 +38,7 @@ final class SlowApplies {
     /** A command was carried out in this time. */
     void command(CommandType type, byte[] body, Result result, long nanos) {
         if (nanos > limitNanos) {
-            LoggingEventBuilder line = line(nanos, "", new CommandText(type, body));
+            LoggingEventBuilder line = line(nanos, "", RequestText.ofCommand(type, body));
             (result instanceof Result.Failed failed
                             ? line.addKeyValue("error", failed.error().text())
                             : line.addKeyValue("response", "size:" + bytes(result)))

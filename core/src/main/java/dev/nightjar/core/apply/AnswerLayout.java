@@ -11,9 +11,9 @@ import dev.nightjar.api.etcdserverpb.ResponseOp;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.core.apply.JoinedRead.Part;
 import dev.nightjar.core.mvcc.LongRead;
-import dev.nightjar.core.mvcc.MemoryBudget;
 import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.core.mvcc.ReadView;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayDeque;
@@ -30,11 +30,11 @@ final class AnswerLayout {
 
     private final ReadView view;
     private final List<DeferredRead> reads;
-    private final MemoryBudget budget;
+    private final ResponseBudget budget;
     private int operation;
     private int nextRead;
 
-    AnswerLayout(ReadView view, List<DeferredRead> reads, MemoryBudget budget) {
+    AnswerLayout(ReadView view, List<DeferredRead> reads, ResponseBudget budget) {
         this.view = view;
         this.reads = reads;
         this.budget = budget;

@@ -5,11 +5,12 @@
 package dev.nightjar.core.apply;
 
 import dev.nightjar.core.mvcc.KvView;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
 import java.util.List;
 
 /**
- * What one command's result copies, of the {@link AnswerBudget}. What it has no room for is read when the answer is
+ * What one command's result copies, of the {@link ResponseBudget}. What it has no room for is read when the answer is
  * sent. Owned by the thread that carries the command out.
  */
 final class AnswerShare {
@@ -21,22 +22,22 @@ final class AnswerShare {
     /** Objects and arrays around the bytes of one key-value. */
     static final int KEY_VALUE_BYTES = 200;
 
-    private final AnswerBudget budget;
+    private final ResponseBudget budget;
     private final boolean wanted;
     private long bytes;
 
-    private AnswerShare(AnswerBudget budget, boolean wanted) {
+    private AnswerShare(ResponseBudget budget, boolean wanted) {
         this.budget = budget;
         this.wanted = wanted;
     }
 
-    AnswerShare(AnswerBudget budget) {
+    AnswerShare(ResponseBudget budget) {
         this(budget, true);
     }
 
     /** Of a command whose answer nobody waits for. */
     static AnswerShare unwanted() {
-        return new AnswerShare(new AnswerBudget(0), false);
+        return new AnswerShare(new ResponseBudget(0), false);
     }
 
     /** Whether there is to be an answer. */
@@ -71,7 +72,7 @@ final class AnswerShare {
     }
 
     private boolean takeBytes(long more) {
-        if (!wanted || bytes + more > COMMAND_BYTES || !budget.take(more)) {
+        if (!wanted || bytes + more > COMMAND_BYTES || !budget.tryAcquire(more)) {
             return false;
         }
         bytes += more;

@@ -19,6 +19,7 @@ import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.CommandCodec.Command;
+import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.auth.RequestPermissions;
 import dev.nightjar.core.cluster.AlarmRegistry;
 import dev.nightjar.core.cluster.ClusterVersion;
@@ -29,6 +30,7 @@ import dev.nightjar.core.mvcc.FutureRevisionException;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
 import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
@@ -63,13 +65,13 @@ public final class Applier {
     private final AuthExecutor auth;
     private final OperationCounts counts = new OperationCounts();
     private final EntryGrowth growth;
-    private final AnswerBudget answers;
+    private final ResponseBudget answers;
     private final ApplyObserver observer;
 
     /** The greatest revision that the batch under way compacts, -1 if it compacts nothing. */
     private long compactingRevision = -1;
 
-    public Applier(MvccStore store, WatchableStore watches, Registries registries, AnswerBudget answers) {
+    public Applier(MvccStore store, WatchableStore watches, Registries registries, ResponseBudget answers) {
         this(store, watches, registries, answers, ApplyObserver.NONE);
     }
 
@@ -77,7 +79,7 @@ public final class Applier {
             MvccStore store,
             WatchableStore watches,
             Registries registries,
-            AnswerBudget answers,
+            ResponseBudget answers,
             ApplyObserver observer) {
         this(store, watches, registries, answers, observer, EntryGrowth.LIMIT);
     }
@@ -87,7 +89,7 @@ public final class Applier {
             MvccStore store,
             WatchableStore watches,
             Registries registries,
-            AnswerBudget answers,
+            ResponseBudget answers,
             ApplyObserver observer,
             long growthLimit) {
         this.answers = answers;
@@ -175,7 +177,7 @@ public final class Applier {
     }
 
     /** What the results hold. */
-    public AnswerBudget answers() {
+    public ResponseBudget answers() {
         return answers;
     }
 
@@ -351,5 +353,25 @@ public final class Applier {
         boolean begins = request.getAction() == DowngradeRequest.DowngradeAction.ENABLE;
         ApiError error = begins ? version.lower(request.getVersion()) : version.restore();
         return error == null ? new Result.VersionSet(store.currentRevision()) : new Result.Failed(error);
+    }
+
+    /** Is told how long each command took to carry out. Called on the apply thread, which it must not hold up. */
+    public interface ApplyObserver {
+        /** Nobody. */
+        ApplyObserver NONE = new ApplyObserver() {
+            @Override
+            public long nanoTime() {
+                return 0;
+            }
+
+            @Override
+            public void applied(CommandType type, byte[] body, Result result, long nanos) {}
+        };
+
+        /** Now, on the clock by which commands are measured. */
+        long nanoTime();
+
+        /** A command was carried out or refused; with what the log says of it, and what its sender will be answered. */
+        void applied(CommandType type, byte[] body, Result result, long nanos);
     }
 }

@@ -17,6 +17,7 @@ import dev.nightjar.api.etcdserverpb.AuthUserChangePasswordRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserDeleteRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserRevokeRoleRequest;
+import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /** What an auth command does; the body of the command is the number, one byte, and what is said here. */
@@ -75,5 +76,29 @@ public enum AuthChange {
             throw new IllegalStateException("the log holds a change of users that this version does not know");
         }
         return ALL[body[0] - 1];
+    }
+
+    /**
+     * A user whose password was right.
+     *
+     * @param tokenPrefix letters that make the token one that nobody can guess; empty if members need not know it
+     */
+    public record Login(String tokenPrefix, String user) {
+
+        /** The request of {@link AuthChange#LOGIN}. */
+        public byte[] encode() {
+            return (tokenPrefix + "." + user).getBytes(StandardCharsets.UTF_8);
+        }
+
+        static Login decode(byte[] body, int offset) {
+            String text = new String(body, offset, body.length - offset, StandardCharsets.UTF_8);
+            int dot = text.indexOf('.');
+            return new Login(text.substring(0, dot), text.substring(dot + 1));
+        }
+
+        /** The token that all members know then; {@code index} is the command's in the log. */
+        String token(long index) {
+            return tokenPrefix.isEmpty() ? "" : tokenPrefix + "." + index;
+        }
     }
 }

@@ -16,6 +16,7 @@ import dev.nightjar.api.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserRevokeRoleRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
+import dev.nightjar.core.apply.AuthChange.Login;
 import dev.nightjar.core.auth.AuthRegistry;
 import dev.nightjar.core.auth.Caller;
 import java.nio.ByteBuffer;

@@ -5,9 +5,9 @@
 package dev.nightjar.core.apply;
 
 import dev.nightjar.core.mvcc.LongRead;
-import dev.nightjar.core.mvcc.MemoryBudget;
 import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.core.mvcc.ReadView;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import java.nio.ByteBuffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -23,7 +23,7 @@ final class JoinedRead implements LongRead {
     private final ReadView view;
     private final List<Part> parts;
     private final long bytes;
-    private final MemoryBudget budget;
+    private final ResponseBudget budget;
     private int part;
     private int knownAt;
     private volatile @Nullable RangeCursor cursor;
@@ -45,7 +45,7 @@ final class JoinedRead implements LongRead {
     }
 
     /** @param view taken over */
-    JoinedRead(ReadView view, List<Part> parts, long bytes, MemoryBudget budget) {
+    JoinedRead(ReadView view, List<Part> parts, long bytes, ResponseBudget budget) {
         this.view = view;
         this.parts = parts;
         this.bytes = bytes;

@@ -6,14 +6,15 @@ package dev.nightjar.core.apply;
 
 import dev.nightjar.core.lease.Lessor;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 
 /**
  * What a member says of a lease in the log.
  *
  * @param id the lease, 0 for a command that is about the time alone
  * @param ttlSeconds what a renewal gives; only for a new lease
- * @param millis {@link Lessor#NO_TIME} until the leader stamps the command, see {@link LeaseTimestamps}; in an expiry, the
- *     recorded timestamp that the lease must still have
+ * @param millis {@link Lessor#NO_TIME} until the leader stamps the command, see {@link LeaseTimestamps}; in an expiry,
+ *     the recorded timestamp that the lease must still have
  */
 public record LeaseCommand(long id, long ttlSeconds, long millis) {
 
@@ -29,5 +30,36 @@ public record LeaseCommand(long id, long ttlSeconds, long millis) {
     static LeaseCommand decode(byte[] body) {
         ByteBuffer in = ByteBuffer.wrap(body);
         return new LeaseCommand(in.getLong(), in.getLong(), in.getLong());
+    }
+
+    /**
+     * What a member says in the log of leases that were renewed with it.
+     *
+     * <pre>
+     *   lease (8 bytes) | 0 (8) | time on the lease clock (8) | further leases (8 each)
+     * </pre>
+     *
+     * With one lease that is a {@link LeaseCommand}.
+     *
+     * @param leases one or more
+     * @param millis {@link Lessor#NO_TIME} until the leader stamps the command, see {@link LeaseTimestamps}
+     */
+    public record LeaseRenewals(long[] leases, long millis) {
+
+        /** The command's body. */
+        public byte[] encode() {
+            ByteBuffer out = ByteBuffer.allocate((2 + leases.length) * Long.BYTES);
+            out.putLong(leases[0]).putLong(0).putLong(millis);
+            out.asLongBuffer().put(leases, 1, leases.length - 1);
+            return out.array();
+        }
+
+        static LeaseRenewals decode(byte[] body) {
+            long[] numbers = new long[body.length / Long.BYTES];
+            ByteBuffer.wrap(body).asLongBuffer().get(numbers);
+            long[] leases = Arrays.copyOfRange(numbers, 2, numbers.length);
+            leases[0] = numbers[0];
+            return new LeaseRenewals(leases, numbers[2]);
+        }
     }
 }

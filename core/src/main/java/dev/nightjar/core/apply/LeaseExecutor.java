@@ -5,6 +5,7 @@
 package dev.nightjar.core.apply;
 
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.auth.Access;
 import dev.nightjar.core.auth.RequestPermissions;
 import dev.nightjar.core.lease.Lease;

@@ -7,9 +7,9 @@ package dev.nightjar.core.apply;
 import com.google.protobuf.MessageLite;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.core.mvcc.LongRead;
-import dev.nightjar.core.mvcc.MemoryBudget;
 import dev.nightjar.core.mvcc.RangeCursor.ReadTooLargeException;
 import dev.nightjar.core.mvcc.ReadView;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import java.util.List;
 
 /**
@@ -40,7 +40,7 @@ public final class LongAnswer implements AutoCloseable {
      * @param budget for sorting
      * @throws ReadTooLargeException if that has no room; then it may be tried again
      */
-    public LongRead measure(MemoryBudget budget) {
+    public LongRead measure(ResponseBudget budget) {
         AnswerLayout layout = new AnswerLayout(view, reads, budget);
         return skeleton instanceof TxnResponse txn ? layout.txn(txn) : layout.single(skeleton);
     }

@@ -10,6 +10,13 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
+import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.ProtoParser;
 import java.nio.charset.StandardCharsets;
 import java.util.Collection;
@@ -41,6 +48,26 @@ public final class RequestText {
     public RequestText(Parser<? extends Message> parser, byte[] request) {
         this.parser = parser;
         this.request = request;
+    }
+
+    /** Returns a command formatted as {@code put:{key:"a" value_size:3}}. Auth commands show only their name. */
+    public static String ofCommand(CommandType type, byte[] body) {
+        return switch (type) {
+            case PUT -> named("put", PutRequest.parser(), body);
+            case DELETE_RANGE -> named("delete_range", DeleteRangeRequest.parser(), body);
+            case TXN -> named("txn", TxnRequest.parser(), body);
+            case COMPACTION -> named("compaction", CompactionRequest.parser(), body);
+            case MEMBER_SET -> named("cluster_member_attr_set", Member.parser(), body);
+            case ALARM -> named("alarm", AlarmRequest.parser(), body);
+            case LEASE_REVOKE -> named("lease_revoke", LeaseRevokeRequest.parser(), body);
+            case LEASE_GRANT -> "lease_grant:{ID:" + LeaseCommand.decode(body).id() + "}";
+            case LEASE_EXPIRE -> "lease_revoke:{ID:" + LeaseCommand.decode(body).id() + "}";
+            default -> type.label(body) + ":{}";
+        };
+    }
+
+    private static String named(String name, Parser<? extends Message> parser, byte[] body) {
+        return name + ":{" + new RequestText(parser, body) + "}";
     }
 
     @Override

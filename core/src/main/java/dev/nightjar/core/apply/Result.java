@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /** What became of a command. Immutable, holds copies, so it may go to any thread. */
 public sealed interface Result {
 
-    /** What the result's copies of key-values hold of the {@link AnswerBudget} until they are given back. */
+    /** What the result's copies of key-values hold of the {@link ResponseBudget} until they are given back. */
     default long heldBytes() {
         return 0;
     }

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Carries out one transaction of the log: fixes the path, checks all that could fail, then executes. Owned by the apply
- * thread. A transaction whose answer finds no room is carried out all the same, see {@link AnswerBudget}.
+ * thread. A transaction whose answer finds no room is carried out all the same, see {@link ResponseBudget}.
  */
 final class TxnExecutor {
     private static final byte[] NO_END = {};

@@ -14,6 +14,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.RangeResult;
 import dev.nightjar.core.mvcc.ReadView;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -26,7 +27,7 @@ public final class TxnReader {
     private TxnReader() {}
 
     /** Reads; the request must be well formed and read-only. */
-    public static Result read(MvccStore store, TxnRequest request, AnswerBudget answers) {
+    public static Result read(MvccStore store, TxnRequest request, ResponseBudget answers) {
         try (ReadView view = store.view(0)) {
             return read(store, request, new ViewReader(view), new AnswerShare(answers));
         } catch (RevisionCompactedException e) {

@@ -164,7 +164,7 @@ public final class MvccStore implements AutoCloseable {
      * @throws FutureRevisionException as {@link #range}
      * @throws ReadTooLargeException if the budget has no room
      */
-    public RangeCursor cursor(RangeQuery query, MemoryBudget budget) {
+    public RangeCursor cursor(RangeQuery query, ResponseBudget budget) {
         return cursor(query).measure(budget);
     }
 
@@ -194,7 +194,7 @@ public final class MvccStore implements AutoCloseable {
      * {@link #cursor} for an answer that takes a look at few keys only; null if it takes more than {@code mostKeys}, or
      * if that is not known at once. Finding that out is cheap.
      */
-    public @Nullable RangeCursor shortCursor(RangeQuery query, long mostKeys, MemoryBudget budget) {
+    public @Nullable RangeCursor shortCursor(RangeQuery query, long mostKeys, ResponseBudget budget) {
         RangeCursor cursor = cursor(query).lookingAtMost(mostKeys).measure(budget);
         if (cursor.gaveUp()) {
             cursor.close();

@@ -61,7 +61,7 @@ public final class RangeCursor implements LongRead {
     private long bytes;
     private boolean more;
     private volatile boolean open;
-    private MemoryBudget budget = MemoryBudget.UNLIMITED;
+    private ResponseBudget budget = ResponseBudget.UNLIMITED;
     /** Taken of the budget for places that are kept since a compaction has passed. */
     private long restBytes;
 
@@ -96,7 +96,7 @@ public final class RangeCursor implements LongRead {
     }
 
     /** Finds and measures the whole answer. */
-    RangeCursor measure(MemoryBudget answers) {
+    RangeCursor measure(ResponseBudget answers) {
         budget = answers;
         boolean measured = false;
         try {
@@ -360,7 +360,7 @@ public final class RangeCursor implements LongRead {
     private void letCompactionPass() {
         if (records instanceof RecordSource.Walked walked && store.hasPassed(walk.revision())) {
             long needed = walked.left() * Long.BYTES;
-            if (budget.take(needed)) {
+            if (budget.tryAcquire(needed)) {
                 restBytes = needed;
                 records = walked.keepRest();
                 walk.unpin();

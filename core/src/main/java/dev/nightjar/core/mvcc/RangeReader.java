@@ -97,7 +97,7 @@ final class RangeReader {
     /** The records belong to the source's scope, so they outlive the cursor. */
     private RangeResult readRange() {
         try (RangeCursor cursor =
-                new RangeCursor(ReadScope.open(store), source, query).measure(MemoryBudget.UNLIMITED)) {
+                new RangeCursor(ReadScope.open(store), source, query).measure(ResponseBudget.UNLIMITED)) {
             return new RangeResult(cursor.revision(), cursor.count(), cursor.more(), cursor.views());
         }
     }

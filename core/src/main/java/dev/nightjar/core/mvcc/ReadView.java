@@ -69,7 +69,7 @@ public final class ReadView implements AutoCloseable {
      * @param changed keys that are read at the revision after that one; null for none
      * @throws ReadTooLargeException if the budget has no room
      */
-    public RangeCursor cursor(RangeQuery query, @Nullable ChangedKeys changed, MemoryBudget budget) {
+    public RangeCursor cursor(RangeQuery query, @Nullable ChangedKeys changed, ResponseBudget budget) {
         ReadScope own = ReadScope.open(store);
         return new RangeCursor(own, new Source(own, changed), query).measure(budget);
     }

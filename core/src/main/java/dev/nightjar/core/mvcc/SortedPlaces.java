@@ -27,7 +27,7 @@ final class SortedPlaces {
     private static final int FIRST_ENTRIES = 1024;
 
     private final RangeQuery query;
-    private final MemoryBudget budget;
+    private final ResponseBudget budget;
     private final PlaceTables tables = new PlaceTables();
     private final boolean descending;
     private final long most;
@@ -37,7 +37,7 @@ final class SortedPlaces {
     private long seen;
     private long takenBytes;
 
-    SortedPlaces(RangeQuery query, MemoryBudget budget) {
+    SortedPlaces(RangeQuery query, ResponseBudget budget) {
         this.query = query;
         this.budget = budget;
         this.descending = query.sort().order() == SortOrder.DESCEND;
@@ -83,7 +83,7 @@ final class SortedPlaces {
     }
 
     private void take(long bytes) {
-        if (!budget.take(bytes)) {
+        if (!budget.tryAcquire(bytes)) {
             throw new ReadTooLargeException();
         }
         takenBytes += bytes;

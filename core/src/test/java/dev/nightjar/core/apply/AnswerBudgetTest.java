@@ -14,6 +14,7 @@ import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -36,7 +37,7 @@ final class AnswerBudgetTest {
     /** Revisions 2 and 3: two keys. */
     @BeforeEach
     void open() throws IOException {
-        state = new AppliedStore(directory, EntryGrowth.LIMIT, new AnswerBudget(LIMIT));
+        state = new AppliedStore(directory, EntryGrowth.LIMIT, new ResponseBudget(LIMIT));
         for (String key : List.of("a", "b")) {
             state.apply(CommandType.PUT, put(key, "v".repeat(VALUE_BYTES)).build());
         }
@@ -66,7 +67,7 @@ final class AnswerBudgetTest {
     @Test
     void what_a_transaction_reads_beyond_the_budget_is_read_later() {
         Result result = state.apply(CommandType.TXN, txn(all(), all(), putC()));
-        assertThat(result.heldBytes()).isPositive().isEqualTo(state.answers.heldBytes());
+        assertThat(result.heldBytes()).isPositive().isEqualTo(state.answers.usedBytes());
         TxnResponse response = Answers.txn(result);
         assertThat(response.getResponses(1).getResponseRange())
                 .isEqualTo(response.getResponses(0).getResponseRange());
@@ -78,7 +79,7 @@ final class AnswerBudgetTest {
     void what_answers_hold_is_theirs_until_it_is_given_back() {
         Result first = state.apply(CommandType.TXN, txn(all(), putC()));
         assertThat(first).isInstanceOf(Result.Txn.class);
-        assertThat(first.heldBytes()).isPositive().isEqualTo(state.answers.heldBytes());
+        assertThat(first.heldBytes()).isPositive().isEqualTo(state.answers.usedBytes());
         PutRequest again = put("a", "x").setPrevKv(true).build();
         Result later = state.apply(CommandType.PUT, again);
         assertThat(later).isInstanceOf(Result.Deferred.class);
@@ -93,7 +94,7 @@ final class AnswerBudgetTest {
         List<Result> results = state.applyTogether(CommandType.TXN, read, read);
         assertThat(results.getFirst()).isInstanceOf(Result.Txn.class);
         assertThat(results.getLast()).isInstanceOf(Result.Deferred.class);
-        assertThat(state.answers.heldBytes()).isEqualTo(results.getFirst().heldBytes());
+        assertThat(state.answers.usedBytes()).isEqualTo(results.getFirst().heldBytes());
     }
 
     @Test
@@ -111,13 +112,13 @@ final class AnswerBudgetTest {
     void the_replay_copies_nothing() {
         state.replay(CommandType.TXN, txn(all(), all(), all(), putC()));
         assertThat(state.store.keyCount()).isEqualTo(3);
-        assertThat(state.answers.heldBytes()).isZero();
+        assertThat(state.answers.usedBytes()).isZero();
     }
 
     @Test
     void the_heap_sets_the_limit() {
-        assertThat(AnswerBudget.ofHeap(400).take(100)).isTrue();
-        assertThat(AnswerBudget.ofHeap(400).take(101)).isFalse();
-        assertThat(AnswerBudget.ofHeap(Long.MAX_VALUE).take(1L << 31)).isFalse();
+        assertThat(ResponseBudget.ofHeap(400).tryAcquire(100)).isTrue();
+        assertThat(ResponseBudget.ofHeap(400).tryAcquire(101)).isFalse();
+        assertThat(ResponseBudget.ofHeap(Long.MAX_VALUE).tryAcquire(1L << 31)).isFalse();
     }
 }

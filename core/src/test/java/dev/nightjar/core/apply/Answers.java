@@ -8,12 +8,13 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.core.mvcc.LongRead;
 import dev.nightjar.core.mvcc.RangeCursor;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 
 /** Reads the answers that results defer. */
 final class Answers {
-    private static final AnswerBudget ROOM = new AnswerBudget(1 << 30);
+    private static final ResponseBudget ROOM = new ResponseBudget(1 << 30);
 
     private Answers() {}
 

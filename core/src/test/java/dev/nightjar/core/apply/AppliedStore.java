@@ -5,6 +5,9 @@
 package dev.nightjar.core.apply;
 
 import com.google.protobuf.MessageLite;
+import dev.nightjar.core.apply.Applier.ApplyObserver;
+import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
+import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.LoginObserver;
 import dev.nightjar.core.cluster.AlarmRegistry;
@@ -12,6 +15,7 @@ import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.SegmentLog;
 import dev.nightjar.core.watch.WatchLimits;
@@ -33,7 +37,7 @@ final class AppliedStore implements AutoCloseable {
     final WatchableStore watches;
     private final FileSystem files;
     private final Applier applier;
-    final AnswerBudget answers;
+    final ResponseBudget answers;
     private long index;
 
     AppliedStore(Path directory) throws IOException {
@@ -41,19 +45,19 @@ final class AppliedStore implements AutoCloseable {
     }
 
     AppliedStore(Path directory, long growthLimit) throws IOException {
-        this(directory, growthLimit, new AnswerBudget(1 << 20));
+        this(directory, growthLimit, new ResponseBudget(1 << 20));
     }
 
-    AppliedStore(Path directory, long growthLimit, AnswerBudget answers) throws IOException {
+    AppliedStore(Path directory, long growthLimit, ResponseBudget answers) throws IOException {
         this(FileSystem.real(), directory, SegmentLog.SEGMENT_BYTES, growthLimit, answers);
     }
 
     /** Small files on a disk of the test's. */
     AppliedStore(FileSystem files, Path directory) throws IOException {
-        this(files, directory, 4096, EntryGrowth.LIMIT, new AnswerBudget(1 << 20));
+        this(files, directory, 4096, EntryGrowth.LIMIT, new ResponseBudget(1 << 20));
     }
 
-    private AppliedStore(FileSystem files, Path directory, long segmentBytes, long growthLimit, AnswerBudget answers)
+    private AppliedStore(FileSystem files, Path directory, long segmentBytes, long growthLimit, ResponseBudget answers)
             throws IOException {
         this.files = files;
         this.answers = answers;

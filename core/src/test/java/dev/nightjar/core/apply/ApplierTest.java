@@ -24,6 +24,7 @@ import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.mvcc.RangeQuery;
 import java.io.IOException;
 import java.nio.ByteBuffer;

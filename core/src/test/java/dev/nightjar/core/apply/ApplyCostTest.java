@@ -23,8 +23,8 @@ import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.mvcc.LongRead;
-import dev.nightjar.core.mvcc.MemoryBudget;
 import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
@@ -72,7 +72,7 @@ final class ApplyCostTest {
 
         long allocated = allocatedBy(() -> {
             assertThat(state.applyWithoutCommit(CommandType.TXN, body)).isInstanceOf(Result.Txn.class);
-            assertThat(new CommandText(CommandType.TXN, body))
+            assertThat(RequestText.ofCommand(CommandType.TXN, body))
                     .hasToString("txn:{success:{request_put:{key:\"k\" value_size:1}}}");
         });
         state.commit();
@@ -118,7 +118,7 @@ final class ApplyCostTest {
         Result.Deferred result = (Result.Deferred) state.apply(CommandType.TXN, txn(writes, reads));
 
         long allocated = allocatedBy(() -> {
-            try (LongRead read = result.answer().measure(MemoryBudget.UNLIMITED)) {
+            try (LongRead read = result.answer().measure(ResponseBudget.UNLIMITED)) {
                 assertThat(read.bytes()).isPositive();
             }
         });

@@ -17,6 +17,7 @@ import dev.nightjar.api.etcdserverpb.RangeRequest.SortOrder;
 import dev.nightjar.api.etcdserverpb.RangeRequest.SortTarget;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -44,7 +45,7 @@ final class DeferredReadModelTest {
     @Test
     void what_is_read_later_is_what_was_there() throws IOException {
         try (AppliedStore copying = new AppliedStore(atOnce);
-                AppliedStore deferring = new AppliedStore(later, EntryGrowth.LIMIT, new AnswerBudget(0))) {
+                AppliedStore deferring = new AppliedStore(later, EntryGrowth.LIMIT, new ResponseBudget(0))) {
             int deferred = 0;
             for (int i = 0; i < TRANSACTIONS; i++) {
                 TxnRequest request =

@@ -7,6 +7,7 @@ package dev.nightjar.core.apply;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
+import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
 import java.io.IOException;
@@ -23,8 +24,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Simulates a leader whose log applies entries late, and which is killed, deposed or fails to hand over now and then. No
- * lease ends within its TTL of an acknowledged request. Without stalls, none lasts much longer either.
+ * Simulates a leader whose log applies entries late, and which is killed, deposed or fails to hand over now and then.
+ * No lease ends within its TTL of an acknowledged request. Without stalls, none lasts much longer either.
  */
 @Tag("full")
 class LeaseTimeTest {
@@ -32,7 +33,9 @@ class LeaseTimeTest {
     private static final int STEPS = 600;
     private static final int IDS = 20;
 
-    /** What a lease may last too long: until the next step and slot of the wheel, and more for each change of leader. */
+    /**
+     * What a lease may last too long: until the next step and slot of the wheel, and more for each change of leader.
+     */
     private static final long LATE_MILLIS = 1000;
 
     private static final long LATE_PER_CHANGE_MILLIS = 1800;

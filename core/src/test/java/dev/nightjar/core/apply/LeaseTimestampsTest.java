@@ -6,6 +6,8 @@ package dev.nightjar.core.apply;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
+import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.lease.Lessor;
 import java.nio.ByteBuffer;

@@ -86,15 +86,15 @@ final class RequestTextTest {
         assertThat(text(user)).isEqualTo("name:\"joe\"");
         assertThat(text(AuthenticateRequest.newBuilder().setPassword("secret").build()))
                 .isEmpty();
-        assertThat(new CommandText(CommandType.AUTH, AuthChange.USER_ADD.encode(user.toByteArray())))
+        assertThat(RequestText.ofCommand(CommandType.AUTH, AuthChange.USER_ADD.encode(user.toByteArray())))
                 .hasToString("AuthUserAdd:{}");
     }
 
     @Test
     void a_command_is_named() {
-        assertThat(new CommandText(CommandType.PUT, put("a", "secret").toByteArray()))
+        assertThat(RequestText.ofCommand(CommandType.PUT, put("a", "secret").toByteArray()))
                 .hasToString("put:{key:\"a\" value_size:6}");
-        assertThat(new CommandText(CommandType.LEASE_EXPIRE, new LeaseCommand(7, 0, 0).encode()))
+        assertThat(RequestText.ofCommand(CommandType.LEASE_EXPIRE, new LeaseCommand(7, 0, 0).encode()))
                 .hasToString("lease_revoke:{ID:7}");
     }
 

@@ -64,7 +64,7 @@ class CorruptionTest {
     }
 
     private static String chunks(MvccStore store, RangeQuery query) {
-        try (RangeCursor cursor = store.cursor(query, MemoryBudget.UNLIMITED)) {
+        try (RangeCursor cursor = store.cursor(query, ResponseBudget.UNLIMITED)) {
             return copyRest(cursor);
         }
     }
@@ -310,7 +310,7 @@ class CorruptionTest {
                 try (ReadView read = store.view(0);
                         RevisionChanges changes =
                                 Objects.requireNonNull(store.changes().revisions(3, 3));
-                        RangeCursor cursor = store.cursor(all(), MemoryBudget.UNLIMITED)) {
+                        RangeCursor cursor = store.cursor(all(), ResponseBudget.UNLIMITED)) {
                     KvView view = read.range(all()).kvs().getLast();
                     Change change = Objects.requireNonNull(changes.next());
                     cursor.copy(ByteBuffer.allocate(50));

@@ -35,15 +35,7 @@ class InstallBesideReadsTest {
     private static final int SNAPSHOTS = 12;
 
     /** Takes no places to keep, so that a long answer has to go on with the index. */
-    private static final MemoryBudget NONE = new MemoryBudget() {
-        @Override
-        public boolean take(long bytes) {
-            return false;
-        }
-
-        @Override
-        public void release(long bytes) {}
-    };
+    private static final ResponseBudget NONE = new ResponseBudget(0);
 
     @TempDir
     Path directory;
@@ -167,8 +159,8 @@ class InstallBesideReadsTest {
     void a_long_answer_ends_with_the_state_that_it_began_with() throws IOException {
         putMany(leader, RangeCursor.KEPT_PLACES + 5000, "before");
         install();
-        byte[] expected = copy(follower.cursor(all(), MemoryBudget.UNLIMITED), 1 << 20);
-        RangeCursor patient = follower.cursor(all(), MemoryBudget.UNLIMITED);
+        byte[] expected = copy(follower.cursor(all(), ResponseBudget.UNLIMITED), 1 << 20);
+        RangeCursor patient = follower.cursor(all(), ResponseBudget.UNLIMITED);
         RangeCursor poor = follower.cursor(all(), NONE);
         putMany(leader, RangeCursor.KEPT_PLACES + 5000, "and behind");
         leader.compact(leader.currentRevision());

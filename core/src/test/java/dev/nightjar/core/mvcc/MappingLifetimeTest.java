@@ -104,11 +104,11 @@ class MappingLifetimeTest {
         write(store);
         RangeResult copied = store.range(all());
         assertThat(store.hash(0, NEVER).revision()).isEqualTo(2);
-        assertThat(store.shortCursor(all(), 1, MemoryBudget.UNLIMITED)).isNull();
+        assertThat(store.shortCursor(all(), 1, ResponseBudget.UNLIMITED)).isNull();
         assertThat(new ReadEstimate(store).heldBytes(all().withLimit(3))).isPositive();
         assertThatThrownBy(() -> store.piece(all().withLimit(3).atRevision(9), 100, true))
                 .isInstanceOf(FutureRevisionException.class);
-        assertThatThrownBy(() -> store.cursor(all().atRevision(9), MemoryBudget.UNLIMITED))
+        assertThatThrownBy(() -> store.cursor(all().atRevision(9), ResponseBudget.UNLIMITED))
                 .isInstanceOf(FutureRevisionException.class);
         WriteTxn txn = store.begin();
         assertThat(txn.get(bytes("000000"))).isNotNull();
@@ -128,7 +128,7 @@ class MappingLifetimeTest {
         write(store);
         write(store);
         store.cut();
-        try (RangeCursor cursor = store.cursor(all(), MemoryBudget.UNLIMITED)) {
+        try (RangeCursor cursor = store.cursor(all(), ResponseBudget.UNLIMITED)) {
             assertThat(cursor.holdsCompaction()).isFalse();
             compactAndPack(store); // up to the cursor's revision, not past it
 
@@ -143,7 +143,7 @@ class MappingLifetimeTest {
     @Test
     void a_reader_does_not_keep_files_that_were_written_after_it_began() throws IOException {
         write(store);
-        try (RangeCursor cursor = store.cursor(all(), MemoryBudget.UNLIMITED)) {
+        try (RangeCursor cursor = store.cursor(all(), ResponseBudget.UNLIMITED)) {
             overwriteAndMerge();
             long held = store.removedBytes();
             for (int i = 0; i < 5; i++) {
@@ -198,7 +198,7 @@ class MappingLifetimeTest {
         store.close();
         store = open(directory, background::add);
         write(store);
-        try (RangeCursor _ = store.cursor(all(), MemoryBudget.UNLIMITED)) {
+        try (RangeCursor _ = store.cursor(all(), ResponseBudget.UNLIMITED)) {
             overwriteAndMerge();
             background.clear();
         }
@@ -226,7 +226,7 @@ class MappingLifetimeTest {
         try (MvccStore leader = open(elsewhere.resolve("leader"), Runnable::run)) {
             write(leader);
             write(leader);
-            try (RangeCursor cursor = store.cursor(all(), MemoryBudget.UNLIMITED)) {
+            try (RangeCursor cursor = store.cursor(all(), ResponseBudget.UNLIMITED)) {
                 store.install(checkpointOf(leader));
                 store.publish();
                 assertThat(deletedFilesInUse()).isNotEmpty();
@@ -243,9 +243,9 @@ class MappingLifetimeTest {
     @Test
     void close_unmaps_everything_although_readers_are_open() throws IOException {
         write(store);
-        RangeCursor ofMergedFiles = store.cursor(all(), MemoryBudget.UNLIMITED);
+        RangeCursor ofMergedFiles = store.cursor(all(), ResponseBudget.UNLIMITED);
         overwriteAndMerge();
-        RangeCursor ofReplacedState = store.cursor(all(), MemoryBudget.UNLIMITED);
+        RangeCursor ofReplacedState = store.cursor(all(), ResponseBudget.UNLIMITED);
         try (MvccStore leader = open(elsewhere.resolve("leader"), Runnable::run)) {
             for (int i = 0; i < 6; i++) {
                 write(leader);
@@ -254,7 +254,7 @@ class MappingLifetimeTest {
             store.install(checkpointOf(leader));
             store.publish();
         }
-        RangeCursor current = store.cursor(all(), MemoryBudget.UNLIMITED);
+        RangeCursor current = store.cursor(all(), ResponseBudget.UNLIMITED);
 
         store.close();
 
@@ -343,7 +343,7 @@ class MappingLifetimeTest {
                 assertThat(text(kv.value())).isEqualTo(value(kv.modRevision()));
             }
             case 1 -> {
-                try (RangeCursor cursor = store.cursor(all(), MemoryBudget.UNLIMITED)) {
+                try (RangeCursor cursor = store.cursor(all(), ResponseBudget.UNLIMITED)) {
                     assertCopies(cursor);
                 }
             }

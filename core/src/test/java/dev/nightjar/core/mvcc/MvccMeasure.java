@@ -175,7 +175,7 @@ final class MvccMeasure {
                 RangeQuery query = RangeQuery.range(key(random.nextInt(keys)), ALL)
                         .withLimit(limit)
                         .atRevision(revision);
-                try (RangeCursor cursor = store.cursor(query, MemoryBudget.UNLIMITED)) {
+                try (RangeCursor cursor = store.cursor(query, ResponseBudget.UNLIMITED)) {
                     while (!cursor.isDone()) {
                         cursor.copy(piece.clear());
                         sum += piece.get(0);

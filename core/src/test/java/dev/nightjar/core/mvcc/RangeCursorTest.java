@@ -42,31 +42,7 @@ class RangeCursorTest {
     private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
     private final Random random = new Random(seed);
     private final HostileFileSystem files = new HostileFileSystem();
-    private final CountedBudget budget = new CountedBudget(Long.MAX_VALUE);
-
-    /** Memory up to a limit. */
-    private static final class CountedBudget implements MemoryBudget {
-        private final long limit;
-        private long taken;
-
-        CountedBudget(long limit) {
-            this.limit = limit;
-        }
-
-        @Override
-        public boolean take(long bytes) {
-            if (taken + bytes > limit) {
-                return false;
-            }
-            taken += bytes;
-            return true;
-        }
-
-        @Override
-        public void release(long bytes) {
-            taken -= bytes;
-        }
-    }
+    private final ResponseBudget budget = new ResponseBudget(Long.MAX_VALUE);
 
     @Test
     void aCursorGivesWhatIsThereInTheOrderAndUpToTheLimitThatIsAskedFor() throws IOException {
@@ -81,7 +57,7 @@ class RangeCursorTest {
                 }
             }
         }
-        assertThat(budget.taken).isZero();
+        assertThat(budget.usedBytes()).isZero();
     }
 
     private void assertSame(MvccStore store, RangeQuery query) throws IOException {
@@ -278,7 +254,7 @@ class RangeCursorTest {
             assertThat(store.shortCursor(filtered.withLimit(5), 999, budget)).isNull();
             assertThat(store.shortCursor(all().atRevision(then), 1000, budget)).isNull();
         }
-        assertThat(budget.taken).isZero();
+        assertThat(budget.usedBytes()).isZero();
     }
 
     private void assertShort(MvccStore store, RangeQuery query, long mostKeys, long keys) throws IOException {
@@ -310,15 +286,15 @@ class RangeCursorTest {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, KEYS, "value");
             RangeQuery byVersion = all().withSort(SortTarget.VERSION, SortOrder.ASCEND);
-            CountedBudget small = new CountedBudget(100_000);
+            ResponseBudget small = new ResponseBudget(100_000);
             assertThatThrownBy(() -> store.cursor(byVersion, small)).isInstanceOf(ReadTooLargeException.class);
-            assertThat(small.taken).isZero();
+            assertThat(small.usedBytes()).isZero();
             // A limited one needs little, however many keys there are.
             try (RangeCursor cursor = store.cursor(byVersion.withLimit(100), small)) {
                 assertThat(cursor.keys()).isEqualTo(100);
                 assertThat(cursor.more()).isTrue();
             }
-            assertThat(small.taken).isZero();
+            assertThat(small.usedBytes()).isZero();
         }
     }
 
@@ -336,18 +312,20 @@ class RangeCursorTest {
                             }
                         }))
                         .isEqualTo(expected);
-                assertThat(budget.taken).as("for the places that were left").isPositive();
+                assertThat(budget.usedBytes())
+                        .as("for the places that were left")
+                        .isPositive();
                 assertThat(compactAll(store)).isEqualTo(store.compactedRevision());
             }
         }
-        assertThat(budget.taken).isZero();
+        assertThat(budget.usedBytes()).isZero();
     }
 
     @Test
     void theEndOfAReadInTheMiddleLetsCompactionPassIfThereWasNoMemoryForIt() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, KEYS, "value");
-            RangeCursor cursor = store.cursor(all(), new CountedBudget(0));
+            RangeCursor cursor = store.cursor(all(), new ResponseBudget(0));
             cursor.copy(ByteBuffer.allocateDirect(1000));
             put(store, "000001", "new");
             put(store, "000001", "newer");

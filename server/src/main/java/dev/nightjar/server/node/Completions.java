@@ -4,8 +4,8 @@
  */
 package dev.nightjar.server.node;
 
-import dev.nightjar.core.apply.AnswerBudget;
 import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import java.util.ArrayList;
 import java.util.IdentityHashMap;
 import java.util.List;
@@ -16,11 +16,11 @@ final class Completions {
 
     private record Completion(PendingWrite write, Result result) {}
 
-    private final AnswerBudget answers;
+    private final ResponseBudget answers;
     private IdentityHashMap<Executor, List<Completion>> byLoop = new IdentityHashMap<>();
 
     /** @param answers what the results hold is given back to it once they are finished */
-    Completions(AnswerBudget answers) {
+    Completions(ResponseBudget answers) {
         this.answers = answers;
     }
 

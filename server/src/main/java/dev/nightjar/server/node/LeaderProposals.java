@@ -9,7 +9,7 @@ import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.ProposalFailure;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandCodec;
-import dev.nightjar.core.apply.EntryOrigin;
+import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.Predicate;
@@ -18,8 +18,8 @@ import java.util.function.Predicate;
  * Proposes commands that are valid only in the term in which the leader decided them. They are appended in that term or
  * fail; they are never forwarded or sent again, and do not queue behind clients' writes. Thread-safe.
  *
- * <p>There is no timeout: a write completes when it is applied or when this member stops leading. Callers limit how many
- * they have in flight.
+ * <p>There is no timeout: a write completes when it is applied or when this member stops leading. Callers limit how
+ * many they have in flight.
  */
 final class LeaderProposals {
     private final Consensus consensus;

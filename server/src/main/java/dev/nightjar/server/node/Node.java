@@ -12,7 +12,6 @@ import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.core.apply.AnswerBudget;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.OperationCounts;
@@ -22,6 +21,7 @@ import dev.nightjar.core.cluster.AlarmRegistry;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchSurvey;
 import dev.nightjar.core.watch.WatchableStore;
@@ -166,7 +166,9 @@ public final class Node implements AutoCloseable {
         submit(PendingWrite.of(type, body, parts.threads.ticker(), then));
     }
 
-    /** Proposes a decision of the leader, which is appended in the given term or not at all; calls back on the ticker. */
+    /**
+     * Proposes a decision of the leader, which is appended in the given term or not at all; calls back on the ticker.
+     */
     public void submitAsLeader(long term, CommandType type, byte[] body, Consumer<Result> then) {
         parts.leaderProposals.propose(term, List.of(PendingWrite.of(type, body, parts.threads.ticker(), then)));
     }
@@ -185,8 +187,8 @@ public final class Node implements AutoCloseable {
     }
 
     /**
-     * Whether a write of this cost is rejected because the store or the disks are full. If so, {@code rejected} gets the
-     * error, which is {@link ApiError#NO_SPACE} only once the alarm is committed. Both happen on the loop.
+     * Whether a write of this cost is rejected because the store or the disks are full. If so, {@code rejected} gets
+     * the error, which is {@link ApiError#NO_SPACE} only once the alarm is committed. Both happen on the loop.
      */
     public boolean rejectsForSpace(long costBytes, Executor loop, Consumer<ApiError> rejected) {
         return parts.quota.rejects(costBytes, loop, rejected);
@@ -335,7 +337,7 @@ public final class Node implements AutoCloseable {
     }
 
     /** What results on their way to clients hold. */
-    public AnswerBudget answers() {
+    public ResponseBudget answers() {
         return parts.answers;
     }
 

@@ -5,7 +5,7 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.consensus.LogObserver;
-import dev.nightjar.core.apply.ApplyObserver;
+import dev.nightjar.core.apply.Applier.ApplyObserver;
 import dev.nightjar.core.auth.LoginObserver;
 import dev.nightjar.core.watch.WatchObserver;
 

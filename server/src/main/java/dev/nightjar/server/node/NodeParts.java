@@ -6,11 +6,11 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.core.apply.AnswerBudget;
 import dev.nightjar.core.apply.Applier;
 import dev.nightjar.core.apply.OperationCounts;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.watch.WatchableStore;
 import dev.nightjar.server.peer.EngineTransport;
 import dev.nightjar.server.peer.PeerLane;
@@ -45,7 +45,7 @@ final class NodeParts {
     final PeerQueries queries;
     final MembershipRequests membership;
     final OperationCounts counts;
-    final AnswerBudget answers;
+    final ResponseBudget answers;
     final StoreQuota quota;
     final SpaceAlarm spaceAlarm;
     final Watchdog watchdog;
@@ -75,7 +75,7 @@ final class NodeParts {
         this.events = new NodeEvents(self, store, registries.lessor(), maintenance, stopped);
         this.watchLoops = new WatchLoops(watches, threads.history(), events::failed);
         long heapBytes = Runtime.getRuntime().maxMemory();
-        this.answers = AnswerBudget.ofHeap(heapBytes);
+        this.answers = ResponseBudget.ofHeap(heapBytes);
         Applier applier = new Applier(store, watches, registries, answers, observers.apply());
         this.counts = applier.counts();
         OwnEntries own = new OwnEntries(self, ThreadLocalRandom.current().nextLong());

@@ -7,7 +7,7 @@ package dev.nightjar.server.node;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandCodec;
-import dev.nightjar.core.apply.EntryOrigin;
+import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.concurrent.ConcurrentHashMap;

@@ -6,7 +6,7 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandCodec;
-import dev.nightjar.core.apply.EntryOrigin;
+import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.IdentityHashMap;

@@ -9,7 +9,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.TaskRunner;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
-import dev.nightjar.core.apply.LeaseRenewals;
+import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;

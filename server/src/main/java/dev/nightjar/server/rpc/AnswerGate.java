@@ -15,7 +15,7 @@ import java.util.Queue;
  * them.
  *
  * <p>It looks at what answers are expected to take, so that those that sort seldom find the {@link
- * dev.nightjar.core.apply.AnswerBudget} used up: a read is refused then.
+ * dev.nightjar.core.mvcc.ResponseBudget} used up: a read is refused then.
  */
 final class AnswerGate {
     /** Some kilobytes of heap each; beyond, calls are refused. */

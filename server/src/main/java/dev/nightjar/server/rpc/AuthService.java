@@ -25,8 +25,8 @@ import dev.nightjar.api.etcdserverpb.AuthenticateResponse;
 import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.AuthChange;
+import dev.nightjar.core.apply.AuthChange.Login;
 import dev.nightjar.core.apply.CommandType;
-import dev.nightjar.core.apply.Login;
 import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.AuthView;
@@ -79,7 +79,7 @@ public final class AuthService {
     // ---- changes
 
     /** The handler of a method whose request goes into the log unchanged, except for unknown fields. */
-    UnaryCall.Handler change(AuthChange change) {
+    public UnaryCall.Handler change(AuthChange change) {
         return (call, message) -> {
             Message request = call.parse(change.requests(), message);
             if (request != null) {
@@ -160,7 +160,7 @@ public final class AuthService {
 
     // ---- login
 
-    /** {@code Auth.Authenticate}; {@link AccessPolicy#LOGIN} has waited for a read barrier. */
+    /** {@code Auth.Authenticate}; {@code AccessPolicy.LOGIN} has waited for a read barrier. */
     void authenticate(UnaryCall call, ByteBuf message) {
         AuthenticateRequest request = call.parse(AuthenticateRequest.parser(), message);
         if (request != null) {

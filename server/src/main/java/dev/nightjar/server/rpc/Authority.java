@@ -59,7 +59,7 @@ public final class Authority {
         return view().enabled();
     }
 
-    AuthView view() {
+    public AuthView view() {
         return registries.auth().view();
     }
 

@@ -11,7 +11,7 @@ import io.grpc.Status;
 import org.jspecify.annotations.Nullable;
 
 /** How a handler checks the caller of its call. Used on the call's event loop. */
-interface Authorization {
+public interface Authorization {
     /** What a request needs beyond the {@link AccessPolicy} of its method. */
     @FunctionalInterface
     interface Check {

@@ -12,7 +12,7 @@ import java.util.Locale;
 import java.util.Objects;
 
 /** Errors of the state machine as gRPC statuses. Stateless. */
-final class Errors {
+public final class Errors {
     private static final EnumMap<ApiError, Status> BY_ERROR = new EnumMap<>(ApiError.class);
 
     static {
@@ -24,7 +24,7 @@ final class Errors {
     private Errors() {}
 
     /** The error as the text of a watch's end has it: that of Go's gRPC library, which clients compare. */
-    static String text(ApiError error) {
+    public static String text(ApiError error) {
         String[] words = status(error).getCode().name().split("_", -1);
         StringBuilder code = new StringBuilder();
         for (String word : words) {

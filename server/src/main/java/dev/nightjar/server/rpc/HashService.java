@@ -30,7 +30,7 @@ import java.util.zip.CRC32C;
  * Digests of this member's state, to compare members. Calls begin and end on their loops; the work has a thread of its
  * own.
  */
-final class HashService {
+public final class HashService {
     private final Node node;
     private final HeaderWriter headers;
 

@@ -19,7 +19,7 @@ public final class HeaderWriter {
     private static final int TAG_TERM = 0x20;
 
     /** Most that a header takes: tag, length and four numbers. */
-    static final int MAX_BYTES = 2 + 4 * (1 + Proto.MAX_VARINT_BYTES);
+    public static final int MAX_BYTES = 2 + 4 * (1 + Proto.MAX_VARINT_BYTES);
 
     private final long clusterId;
     private final long memberId;
@@ -38,13 +38,13 @@ public final class HeaderWriter {
     }
 
     /** Writes the header as field 1 of the message under way. */
-    void write(ByteBuf out, long revision) {
+    public void write(ByteBuf out, long revision) {
         byte[] field = new byte[MAX_BYTES];
         out.writeBytes(field, 0, put(field, 0, revision));
     }
 
     /** Puts the header as field 1 into an array with room for {@link #MAX_BYTES}, and returns the place behind it. */
-    int put(byte[] out, int place, long revision) {
+    public int put(byte[] out, int place, long revision) {
         long currentTerm = term.getAsLong();
         out[place] = TAG_HEADER;
         int end = Proto.putVarint(out, place + 1, contentSize(revision, currentTerm));
@@ -54,7 +54,7 @@ public final class HeaderWriter {
     }
 
     /** Size of the header field. */
-    int size(long revision) {
+    public int size(long revision) {
         return Proto.bytesFieldSize(contentSize(revision, term.getAsLong()));
     }
 
@@ -65,7 +65,7 @@ public final class HeaderWriter {
     }
 
     /** The header as a message, for answers that are built from messages. */
-    ResponseHeader message(long revision) {
+    public ResponseHeader message(long revision) {
         return ResponseHeader.newBuilder()
                 .setClusterId(clusterId)
                 .setMemberId(memberId)

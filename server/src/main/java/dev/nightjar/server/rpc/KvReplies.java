@@ -22,7 +22,7 @@ import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 
 /** Encodes the answers of the KV service, each as one framed message. Stateless; any thread. */
-final class KvReplies {
+public final class KvReplies {
     /** The largest message that gRPC carries. */
     static final long MAX_MESSAGE_BYTES = Integer.MAX_VALUE;
 
@@ -184,8 +184,8 @@ final class KvReplies {
      * @param tail the fields behind it
      * @param readBytes bytes of that part
      */
-    record Outline(byte[] head, byte[] tail, long readBytes) {
-        long messageBytes() {
+    public record Outline(byte[] head, byte[] tail, long readBytes) {
+        public long messageBytes() {
             return head.length + readBytes + tail.length;
         }
 
@@ -199,7 +199,7 @@ final class KvReplies {
         /**
          * Writes as much as the buffer has room for; the first piece begins with the prefix. True if it is the last.
          */
-        boolean writePiece(ByteBuf out, LongRead read, boolean first) {
+        public boolean writePiece(ByteBuf out, LongRead read, boolean first) {
             if (first) {
                 out.writeByte(0).writeInt((int) messageBytes()).writeBytes(head);
             }

@@ -166,7 +166,7 @@ public final class KvService {
     }
 
     /** {@code KV.Txn}. */
-    void txn(UnaryCall call, ByteBuf message) {
+    public void txn(UnaryCall call, ByteBuf message) {
         TxnRequest request;
         try {
             request = ProtoParser.parseRequest(TxnRequest.parser(), message.nioBuffer(), txnLimits.maxTotalOps());

@@ -6,8 +6,8 @@ package dev.nightjar.server.rpc;
 
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.LongRead;
-import dev.nightjar.core.mvcc.MemoryBudget;
 import dev.nightjar.core.mvcc.RangeCursor.ReadTooLargeException;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
 import java.util.concurrent.Executor;
@@ -35,11 +35,11 @@ final class LongReplies {
     static final int MEMORY_TRIES = 500;
 
     private final Executor readers;
-    private final MemoryBudget budget;
+    private final ResponseBudget budget;
     private final KvReplies replies;
 
     /** @param budget for sorting */
-    LongReplies(Executor readers, MemoryBudget budget, KvReplies replies) {
+    LongReplies(Executor readers, ResponseBudget budget, KvReplies replies) {
         this.readers = readers;
         this.budget = budget;
         this.replies = replies;

@@ -25,6 +25,7 @@ import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.PendingWrite;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
+import java.time.Duration;
 import java.util.concurrent.RejectedExecutionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,7 +43,7 @@ public final class MaintenanceService {
     private final DowngradeService downgrades;
     private final SnapshotService snapshots;
 
-    public MaintenanceService(Node node, HeaderWriter headers) {
+    public MaintenanceService(Node node, HeaderWriter headers, Duration maxThrottleDelay) {
         this.node = node;
         this.headers = headers;
         this.hashes = new HashService(node, headers);
@@ -51,17 +52,17 @@ public final class MaintenanceService {
     }
 
     /** The part of the service that reads everything. */
-    HashService hashes() {
+    public HashService hashes() {
         return hashes;
     }
 
     /** The part of the service that lowers the cluster's version. */
-    DowngradeService downgrades() {
+    public DowngradeService downgrades() {
         return downgrades;
     }
 
     /** The part of the service that sends everything. */
-    SnapshotService snapshots() {
+    public SnapshotService snapshots() {
         return snapshots;
     }
 
@@ -130,7 +131,9 @@ public final class MaintenanceService {
         });
     }
 
-    /** {@code Maintenance.MoveLeader}: makes another voter the leader; the answer, without a header, comes when it is. */
+    /**
+     * {@code Maintenance.MoveLeader}: makes another voter the leader; the answer, without a header, comes when it is.
+     */
     void moveLeader(UnaryCall call, ByteBuf message) {
         MoveLeaderRequest request = call.parse(MoveLeaderRequest.parser(), message);
         if (request == null) {

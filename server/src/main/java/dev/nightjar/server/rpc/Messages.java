@@ -15,7 +15,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 
 /** Frames for answers that are built as messages. Stateless. */
-final class Messages {
+public final class Messages {
     private Messages() {}
 
     static ByteBuf frame(RawCall call, MessageLite message) {
@@ -53,7 +53,7 @@ final class Messages {
     }
 
     /** The status for a request that the parser has rejected. */
-    static Status malformed(IOException e) {
+    public static Status malformed(IOException e) {
         if (e instanceof TooManyElementsException) {
             return Errors.status(ApiError.REQUEST_TOO_LARGE);
         }

@@ -25,11 +25,11 @@ import java.util.concurrent.TimeUnit;
  * <p>The message's length goes out first, so that an error afterwards leaves the client with a part of a message and
  * the status. There are few: the store is closed, or {@linkplain Pace the client is too slow}.
  */
-final class PiecedReply {
+public final class PiecedReply {
     /** A few milliseconds of a fast network: switching threads costs little beside it. */
     static final int PIECE_BYTES = 256 * 1024;
 
-    static final Status TOO_SLOW = Status.RESOURCE_EXHAUSTED.withDescription(
+    public static final Status TOO_SLOW = Status.RESOURCE_EXHAUSTED.withDescription(
             "etcdserver: the answer was read too slowly, a compaction waits for the end of it");
 
     /**
@@ -38,9 +38,9 @@ final class PiecedReply {
      * @param periodNanos how long compaction may wait for the next {@code bytes}
      * @param bytes what has to be read in each period
      */
-    record Pace(long periodNanos, long bytes) {
+    public record Pace(long periodNanos, long bytes) {
         /** A client that reads slower over ten seconds has stopped, or holds up everybody; a slow network does not. */
-        static final Pace DEFAULT = new Pace(TimeUnit.SECONDS.toNanos(10), 1 << 20);
+        public static final Pace DEFAULT = new Pace(TimeUnit.SECONDS.toNanos(10), 1 << 20);
     }
 
     private enum State {
@@ -61,7 +61,7 @@ final class PiecedReply {
     private long sentBytes;
     private long takenBefore;
 
-    PiecedReply(UnaryCall call, Executor readers, KvReplies.Outline outline, LongRead read, Pace pace) {
+    public PiecedReply(UnaryCall call, Executor readers, KvReplies.Outline outline, LongRead read, Pace pace) {
         this.call = call;
         this.raw = call.raw();
         this.readers = readers;

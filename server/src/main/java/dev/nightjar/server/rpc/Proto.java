@@ -7,11 +7,11 @@ package dev.nightjar.server.rpc;
 import io.netty.buffer.ByteBuf;
 
 /** The few pieces of protobuf's wire form that hand-written answers need. Stateless. */
-final class Proto {
+public final class Proto {
     /** Bytes before each gRPC message: one flag and the length. */
-    static final int PREFIX_BYTES = 5;
+    public static final int PREFIX_BYTES = 5;
 
-    static final int MAX_VARINT_BYTES = 10;
+    public static final int MAX_VARINT_BYTES = 10;
 
     private Proto() {}
 
@@ -19,7 +19,7 @@ final class Proto {
         return (Long.SIZE - Long.numberOfLeadingZeros(value | 1) + 6) / 7;
     }
 
-    static void writeVarint(ByteBuf out, long value) {
+    public static void writeVarint(ByteBuf out, long value) {
         long rest = value;
         while ((rest & ~0x7fL) != 0) {
             out.writeByte((int) ((rest & 0x7f) | 0x80));
@@ -29,7 +29,7 @@ final class Proto {
     }
 
     /** Puts a varint into an array and returns the place behind it. */
-    static int putVarint(byte[] out, int place, long value) {
+    public static int putVarint(byte[] out, int place, long value) {
         int end = place;
         long rest = value;
         while ((rest & ~0x7fL) != 0) {
@@ -41,7 +41,7 @@ final class Proto {
     }
 
     /** Puts a varint field, unless it has the default value, and returns the place behind it. */
-    static int putVarintField(byte[] out, int place, int tag, long value) {
+    public static int putVarintField(byte[] out, int place, int tag, long value) {
         if (value == 0) {
             return place;
         }
@@ -50,7 +50,7 @@ final class Proto {
     }
 
     /** Puts a length-delimited field and returns the place behind it. */
-    static int putBytesField(byte[] out, int place, int tag, byte[] bytes) {
+    public static int putBytesField(byte[] out, int place, int tag, byte[] bytes) {
         out[place] = (byte) tag;
         int end = putVarint(out, place + 1, bytes.length);
         System.arraycopy(bytes, 0, out, end, bytes.length);
@@ -58,19 +58,19 @@ final class Proto {
     }
 
     /** Size of a length-delimited field whose tag takes one byte. */
-    static int bytesFieldSize(int length) {
+    public static int bytesFieldSize(int length) {
         return 1 + varintSize(length) + length;
     }
 
     /** Writes a length-delimited field. */
-    static void writeBytesField(ByteBuf out, int tag, byte[] bytes) {
+    public static void writeBytesField(ByteBuf out, int tag, byte[] bytes) {
         out.writeByte(tag);
         writeVarint(out, bytes.length);
         out.writeBytes(bytes);
     }
 
     /** Writes a varint field, unless it has the default value. */
-    static void writeVarintField(ByteBuf out, int tag, long value) {
+    public static void writeVarintField(ByteBuf out, int tag, long value) {
         if (value != 0) {
             out.writeByte(tag);
             writeVarint(out, value);
@@ -78,7 +78,7 @@ final class Proto {
     }
 
     /** Puts the prefix of a message that is not compressed and ends before {@code end}. */
-    static void putPrefix(byte[] out, int start, int end) {
+    public static void putPrefix(byte[] out, int start, int end) {
         int length = end - start - PREFIX_BYTES;
         out[start] = 0;
         out[start + 1] = (byte) (length >>> 24);
@@ -88,14 +88,14 @@ final class Proto {
     }
 
     /** Starts a message: leaves room for its prefix and returns the place of it. */
-    static int begin(ByteBuf out) {
+    public static int begin(ByteBuf out) {
         int start = out.writerIndex();
         out.writeZero(PREFIX_BYTES);
         return start;
     }
 
     /** Ends the message begun at {@code start}: fills in its length. */
-    static void end(ByteBuf out, int start) {
+    public static void end(ByteBuf out, int start) {
         out.setInt(start + 1, out.writerIndex() - start - PREFIX_BYTES);
     }
 }

@@ -14,20 +14,15 @@ import static dev.nightjar.server.rpc.AccessPolicy.ROOT_PROPOSAL;
 import static dev.nightjar.server.rpc.AccessPolicy.USER;
 import static dev.nightjar.server.rpc.AccessPolicy.USER_PROPOSAL;
 
-import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.AuthChange;
-import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
-import io.grpc.Metadata;
-import io.netty.handler.codec.http2.Http2Headers;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
 /** All methods that are served at the level of bytes, by their full names. Built once at the start. */
 public final class Services {
-    private final CallGuard guard;
-    private final LeaderBoundStreams streams;
+    private final CallInterceptor guard;
     private final Duration slow;
     private final Authority authority;
     private final Map<String, RawHandler> handlers = new LinkedHashMap<>();
@@ -37,9 +32,8 @@ public final class Services {
      * @param streams ends those that want a leader when there is none
      * @param slow the log warns of unary calls that take longer
      */
-    public Services(CallGuard guard, LeaderBoundStreams streams, Authority authority, Duration slow) {
+    public Services(CallInterceptor guard, Authority authority, Duration slow) {
         this.guard = guard;
-        this.streams = streams;
         this.slow = slow;
         this.authority = authority;
     }
@@ -151,15 +145,6 @@ public final class Services {
     }
 
     private void guarded(String method, boolean stream, RawHandler handler) {
-        handlers.put(method, (RawCall call, Http2Headers headers) -> {
-            ApiError refused = guard.check(method, headers, stream);
-            if (refused != null) {
-                call.finish(Errors.status(refused), new Metadata());
-                return RawCall.Listener.DEAF;
-            }
-            return stream && CallGuard.wantsLeader(headers)
-                    ? streams.start(method, call, headers, handler)
-                    : handler.start(call, headers);
-        });
+        handlers.put(method, guard.intercept(method, stream, handler));
     }
 }

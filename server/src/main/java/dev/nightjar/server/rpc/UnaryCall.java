@@ -23,18 +23,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** A call with one request and one answer. Owned by its loop. */
-final class UnaryCall implements RawCall.Listener {
+public final class UnaryCall implements RawCall.Listener {
 
     /** What a service does with the request; the buffer is borrowed. */
     @FunctionalInterface
-    interface Handler {
+    public interface Handler {
         void handle(UnaryCall call, ByteBuf request);
     }
 
     private static final Logger LOG = LoggerFactory.getLogger(UnaryCall.class);
 
     /** For mistakes of ours, which the log tells of. */
-    static final Status BROKEN = Status.INTERNAL.withDescription("the server failed on this call");
+    public static final Status BROKEN = Status.INTERNAL.withDescription("the server failed on this call");
 
     private static final Status EXTRA_MESSAGE =
             Status.INTERNAL.withDescription("a unary call takes one request message, but more came");
@@ -69,29 +69,29 @@ final class UnaryCall implements RawCall.Listener {
         return this;
     }
 
-    RawCall raw() {
+    public RawCall raw() {
         return call;
     }
 
     /** Keeps a request that has been parsed and encoded again, so that it can be logged; returns the argument. */
-    byte[] take(byte[] bytes) {
+    public byte[] take(byte[] bytes) {
         request = bytes;
         return bytes;
     }
 
     /** What {@link #take} took; empty if that was nothing. */
-    byte[] request() {
+    public byte[] request() {
         byte[] taken = request;
         return taken == null ? NOTHING : taken;
     }
 
     /** Whether somebody wants to see its steps. */
-    boolean isTraced() {
+    public boolean isTraced() {
         return call instanceof TracedCall;
     }
 
     /** A step of the call is done; see {@link TracedCall#step}. */
-    void stepDone(String name, long fromNanos, long untilNanos) {
+    public void stepDone(String name, long fromNanos, long untilNanos) {
         if (call instanceof TracedCall traced) {
             traced.step(name, fromNanos, untilNanos);
         }
@@ -124,7 +124,7 @@ final class UnaryCall implements RawCall.Listener {
     }
 
     /** The request; null if it is none, which the client has been told then. */
-    <M extends Message> @Nullable M parse(Parser<M> parser, ByteBuf message) {
+    public <M extends Message> @Nullable M parse(Parser<M> parser, ByteBuf message) {
         try {
             return ProtoParser.parseRequest(parser, message.nioBuffer());
         } catch (InvalidProtocolBufferException e) {
@@ -134,7 +134,7 @@ final class UnaryCall implements RawCall.Listener {
     }
 
     /** Who calls, as of the last authorization. */
-    Caller caller() {
+    public Caller caller() {
         return authorization.caller();
     }
 
@@ -142,12 +142,12 @@ final class UnaryCall implements RawCall.Listener {
      * Authorizes a write before the handler has acted on it. If this returns false the handler has to return: either
      * the call has failed, or the request will be handled again after a read barrier.
      */
-    boolean admitWrite(Authorization.Check check) {
+    public boolean admitWrite(Authorization.Check check) {
         return admit(check, true);
     }
 
     /** Like {@link #admitWrite}, for a request that can be refused without a quorum. */
-    boolean admitRead(Authorization.Check check) {
+    public boolean admitRead(Authorization.Check check) {
         return admit(check, false);
     }
 
@@ -176,7 +176,7 @@ final class UnaryCall implements RawCall.Listener {
     }
 
     /** Authorizes a read again when its response is ready, as it may have waited in a queue. */
-    void reauthorizeBeforeResponse(Authorization.Check check) {
+    public void reauthorizeBeforeResponse(Authorization.Check check) {
         lastCheck = check;
     }
 
@@ -214,7 +214,7 @@ final class UnaryCall implements RawCall.Listener {
      * Has something done, on the loop, if the call ends without an answer: the client goes away, or the call fails. At
      * once if it has ended.
      */
-    void ifUnanswered(Runnable action) {
+    public void ifUnanswered(Runnable action) {
         whenUnanswered = action;
         if (ended) {
             unanswered();
@@ -250,7 +250,7 @@ final class UnaryCall implements RawCall.Listener {
      * Has a reader thread do something, and the call's loop go on with the outcome. If no reader takes the task, or if
      * it fails, that is the answer.
      */
-    void onReader(Node node, Supplier<Runnable> read) {
+    public void onReader(Node node, Supplier<Runnable> read) {
         try {
             node.readers().execute(() -> {
                 Runnable then = readOrFail(read);
@@ -262,7 +262,7 @@ final class UnaryCall implements RawCall.Listener {
     }
 
     /** Goes on when everything acknowledged before can be read and the caller is still authorized, or fails. */
-    void afterReadBarrier(Node node, Runnable read) {
+    public void afterReadBarrier(Node node, Runnable read) {
         long askedNanos = isTraced() ? System.nanoTime() : 0;
         node.afterReadBarrier(call.loop(), error -> {
             if (call instanceof TracedCall traced) {
@@ -277,7 +277,7 @@ final class UnaryCall implements RawCall.Listener {
     }
 
     /** Runs a step of the call that comes by another way than {@link #onMessage}: a failure ends the call. */
-    void step(Runnable step) {
+    public void step(Runnable step) {
         try {
             step.run();
         } catch (RuntimeException e) {
@@ -286,7 +286,7 @@ final class UnaryCall implements RawCall.Listener {
     }
 
     /** Notes how to give back what making the answer takes, see {@link #release}. */
-    void holds(Runnable release) {
+    public void holds(Runnable release) {
         Runnable before = held;
         held = before == null
                 ? release
@@ -297,7 +297,7 @@ final class UnaryCall implements RawCall.Listener {
     }
 
     /** The answer is made, or nobody wants it: gives back what making it took, once. */
-    void release() {
+    public void release() {
         Runnable release = held;
         if (release != null) {
             held = null;
@@ -306,13 +306,13 @@ final class UnaryCall implements RawCall.Listener {
     }
 
     /** The {@link #step} that answers; gives back what that took. */
-    void lastStep(Runnable answer) {
+    public void lastStep(Runnable answer) {
         step(answer);
         release();
     }
 
     /** Ends the call because of a mistake of ours, or of corrupt files. */
-    void broken(Throwable failure) {
+    public void broken(Throwable failure) {
         LOG.atError().setCause(failure).log("a call failed");
         finish(Errors.status(failure, BROKEN));
     }
@@ -326,12 +326,12 @@ final class UnaryCall implements RawCall.Listener {
     }
 
     /** Whether nobody waits for an answer any more. */
-    boolean hasEnded() {
+    public boolean hasEnded() {
         return ended;
     }
 
     /** Sends a long answer, which ends the call. */
-    void send(PiecedReply reply) {
+    public void send(PiecedReply reply) {
         if (ended || !mayAnswer()) {
             reply.end();
         } else {
@@ -341,7 +341,7 @@ final class UnaryCall implements RawCall.Listener {
     }
 
     /** Sends the answer, one framed message, and ends the call. */
-    void reply(ByteBuf framed) {
+    public void reply(ByteBuf framed) {
         if (mayAnswer()) {
             tell(framed, null);
             over();
@@ -352,16 +352,23 @@ final class UnaryCall implements RawCall.Listener {
         }
     }
 
-    void fail(ApiError error) {
+    public void fail(ApiError error) {
         finish(Errors.status(error));
     }
 
-    void finish(Status status) {
+    public void finish(Status status) {
         tell(null, status.isOk() ? pieces : null);
         over();
         call.finish(status, new Metadata());
         if (!status.isOk()) {
             unanswered();
         }
+    }
+
+    /** A call whose steps somebody wants to see. Owned by its loop, like any other. */
+    public interface TracedCall extends RawCall {
+
+        /** One of its steps is done; the times are those of {@link System#nanoTime}. On the loop or a reader thread. */
+        void step(String name, long startNanos, long endNanos);
     }
 }

@@ -5,7 +5,7 @@
 package dev.nightjar.server.trace;
 
 import dev.nightjar.server.rpc.ForwardingCall;
-import dev.nightjar.server.rpc.TracedCall;
+import dev.nightjar.server.rpc.UnaryCall.TracedCall;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.opentelemetry.api.trace.Span;

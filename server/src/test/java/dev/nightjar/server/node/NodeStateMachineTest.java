@@ -14,7 +14,6 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.core.apply.AnswerBudget;
 import dev.nightjar.core.apply.Applier;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Registries;
@@ -22,6 +21,7 @@ import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.LoginObserver;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.storage.Checkpoints;
 import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.watch.WatchLimits;
@@ -74,7 +74,7 @@ final class NodeStateMachineTest {
                         store,
                         watches,
                         new Registries(store, new LeaseTable(), LoginObserver.NONE),
-                        new AnswerBudget(1 << 20)),
+                        new ResponseBudget(1 << 20)),
                 own,
                 heard,
                 task -> maintenance.execute(task),

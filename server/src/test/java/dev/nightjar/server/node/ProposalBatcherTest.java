@@ -8,10 +8,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.core.apply.AnswerBudget;
 import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -277,7 +277,7 @@ final class ProposalBatcherTest {
         slow.fail(ApiError.TIMEOUT);
         loop.run();
         assertThat(outcomes).containsExactly(refused(ApiError.TIMEOUT));
-        Completions late = new Completions(new AnswerBudget(0));
+        Completions late = new Completions(new ResponseBudget(0));
         late.add(slow.writes().getFirst(), new Result.Put(2, null));
         late.dispatch();
         slow.end();
@@ -305,7 +305,7 @@ final class ProposalBatcherTest {
         submit(10, loop);
         loop.run();
         other.run();
-        Completions completions = new Completions(new AnswerBudget(0));
+        Completions completions = new Completions(new ResponseBudget(0));
         for (PendingWrite write : held.removeFirst().writes()) {
             completions.add(write, new Result.Put(2, null));
         }
@@ -408,7 +408,7 @@ final class ProposalBatcherTest {
     }
 
     private static void carryOut(ProposalBatch batch) {
-        Completions completions = new Completions(new AnswerBudget(0));
+        Completions completions = new Completions(new ResponseBudget(0));
         batch.writes().forEach(write -> completions.add(write, new Result.Put(2, null)));
         completions.dispatch();
         batch.end();

@@ -15,12 +15,12 @@ import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.api.etcdserverpb.ResponseOp;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.mvccpb.KeyValue;
-import dev.nightjar.core.apply.AnswerBudget;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.RangeResult;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.server.TestStore;
 import io.grpc.Status;
@@ -126,7 +126,7 @@ final class KvRepliesTest {
                 assertThat(FakeCall.only(answer, RangeResponse.parser())).isEqualTo(expected.build());
                 RangeQuery same =
                         new RangeQuery(query.key(), query.end(), 0, 2, keysOnly, false, query.filter(), query.sort());
-                try (RangeCursor cursor = store.cursor(same, new AnswerBudget(0))) {
+                try (RangeCursor cursor = store.cursor(same, new ResponseBudget(0))) {
                     assertThat(FakeCall.only(replies.range(call, 9, cursor), RangeResponse.parser()))
                             .isEqualTo(expected.build());
                 }

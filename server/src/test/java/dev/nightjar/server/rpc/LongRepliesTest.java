@@ -16,17 +16,17 @@ import dev.nightjar.api.etcdserverpb.RangeRequest.SortOrder;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
-import dev.nightjar.core.apply.AnswerBudget;
 import dev.nightjar.core.apply.Applier;
 import dev.nightjar.core.apply.CommandCodec;
+import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.CommandType;
-import dev.nightjar.core.apply.EntryOrigin;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.LoginObserver;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.watch.WatchLimits;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchableStore;
@@ -58,7 +58,7 @@ final class LongRepliesTest {
     private final DefaultEventLoop loop = new DefaultEventLoop();
     private final FakeCall fake = new FakeCall(loop);
     private final UnaryCall call = new UnaryCall(fake, NoAuth.INSTANCE, (unary, request) -> {});
-    private final AnswerBudget budget = new AnswerBudget(1 << 20);
+    private final ResponseBudget budget = new ResponseBudget(1 << 20);
     private volatile boolean readersBusy;
     private volatile boolean isDone;
     private final LongReplies longReplies =
@@ -194,8 +194,8 @@ final class LongRepliesTest {
     @Test
     void anAnswerWaitsForMemoryToSortIn() throws Exception {
         Result.Deferred result = sortAll();
-        long rest = budget.limitBytes() - budget.heldBytes();
-        assertThat(budget.take(rest)).isTrue();
+        long rest = budget.limitBytes() - budget.usedBytes();
+        assertThat(budget.tryAcquire(rest)).isTrue();
         answer(result);
         assertThat(loop.schedule(() -> fake.ended == null, 100, TimeUnit.MILLISECONDS)
                         .get())
@@ -209,7 +209,7 @@ final class LongRepliesTest {
                         .getKvs(0)
                         .getKey())
                 .isEqualTo(bytes("k%05d".formatted(KEYS - 1)));
-        assertThat(budget.heldBytes()).isZero();
+        assertThat(budget.usedBytes()).isZero();
     }
 
     @Test

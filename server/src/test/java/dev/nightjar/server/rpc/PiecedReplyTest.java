@@ -7,10 +7,10 @@ package dev.nightjar.server.rpc;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.api.etcdserverpb.RangeResponse;
-import dev.nightjar.core.apply.AnswerBudget;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.server.TestStore;
 import io.grpc.Status;
 import io.netty.channel.DefaultEventLoop;
@@ -52,7 +52,7 @@ final class PiecedReplyTest {
     void open() throws IOException {
         store = TestStore.open(directory);
         TestStore.fill(store, KEYS, "value".repeat(40));
-        cursor = store.cursor(RangeQuery.range(ALL, ALL), AnswerBudget.ofHeap(1 << 30));
+        cursor = store.cursor(RangeQuery.range(ALL, ALL), ResponseBudget.ofHeap(1 << 30));
     }
 
     @AfterEach
