@@ -4,6 +4,8 @@
  */
 package dev.nightjar.consensus;
 
+import dev.nightjar.consensus.Proposal.ProposalFailure;
+
 /** A request to the engine failed. */
 public final class ConsensusException extends RuntimeException {
     private static final long serialVersionUID = 1L;

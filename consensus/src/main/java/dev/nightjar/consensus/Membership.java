@@ -4,6 +4,8 @@
  */
 package dev.nightjar.consensus;
 
+import dev.nightjar.consensus.Membership.MembershipFailure;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -48,4 +50,49 @@ public interface Membership {
 
     /** Removes a voter or a learner. Does nothing if it takes no part. A leader that removes itself steps down. */
     CompletableFuture<Void> remove(MemberId member);
+
+    /**
+     * Who takes part in the log.
+     *
+     * @param voters those whose majority decides
+     * @param learners those who get all entries and decide nothing
+     */
+    public record Members(List<MemberId> voters, List<MemberId> learners) {
+        public Members {
+            voters = List.copyOf(voters);
+            learners = List.copyOf(learners);
+        }
+    }
+
+    /** Why a change of members did not happen. */
+    public enum MembershipFailure {
+        /** This member does not lead. */
+        NOT_LEADER,
+        /** Another change or a transfer of leadership is under way. */
+        BUSY,
+        /** The new member cannot be reached, or does not keep up. */
+        NOT_CAUGHT_UP,
+        /** Leadership went meanwhile; the change may or may not have happened, or half of it. */
+        LEADERSHIP_LOST,
+        /** The engine has stopped or failed. */
+        STOPPED
+    }
+
+    /** A change of members failed. */
+    public static final class MembershipException extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        /** The kind of failure. */
+        private final MembershipFailure failure;
+
+        public MembershipException(MembershipFailure failure, String message) {
+            super(message);
+            this.failure = failure;
+        }
+
+        /** The kind of failure. */
+        public MembershipFailure failure() {
+            return failure;
+        }
+    }
 }

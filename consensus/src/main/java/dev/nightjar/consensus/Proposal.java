@@ -17,4 +17,16 @@ public interface Proposal {
     default boolean isUrgent() {
         return false;
     }
+
+    /** Why a proposal did not come back through {@link StateMachine#apply}. */
+    public enum ProposalFailure {
+        /** This member does not lead, or not in that term; nothing was written. */
+        NOT_LEADER,
+        /** The engine's queue is full; nothing was written. */
+        OVERLOADED,
+        /** Leadership went while the entry was under way; it may or may not be applied later. */
+        LEADERSHIP_LOST,
+        /** The engine has stopped or failed. */
+        STOPPED
+    }
 }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.consensus;
 
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -53,8 +54,8 @@ public interface Transport extends AutoCloseable {
     /** Streams of requests that must not hold one another up. */
     enum Lane {
         /**
-         * Entries and commit notifications. Requests to one member must arrive in the order in which they were sent, or not at
-         * all.
+         * Entries and commit notifications. Requests to one member must arrive in the order in which they were sent, or
+         * not at all.
          */
         LOG,
         /** Votes, heartbeats and read barriers: small and urgent, in any order. */

@@ -7,7 +7,9 @@ package dev.nightjar.consensus;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.consensus.jraft.Disks;
+import dev.nightjar.consensus.jraft.RaftFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -353,10 +355,10 @@ class ClusterTest {
                     .map(transfer -> transfer.split(" ", -1)[0])
                     .toList()
                     .containsAll(List.of(lagging.toString(), leader.toString())));
-            assertThat(ConsensusEngine.snapshots(directory.resolve(lagging + "/snap")))
+            assertThat(RaftFiles.listSnapshots(directory.resolve(lagging + "/snap")))
                     .hasSize(1);
             cluster.consensus(lagging).snapshot().get(60, TimeUnit.SECONDS);
-            assertThat(ConsensusEngine.snapshots(directory.resolve(lagging + "/snap")))
+            assertThat(RaftFiles.listSnapshots(directory.resolve(lagging + "/snap")))
                     .as("the fetched one goes when there is a newer one")
                     .hasSize(1);
             cluster.stop(lagging);

@@ -6,6 +6,9 @@ package dev.nightjar.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.consensus.Membership.Members;
+import dev.nightjar.consensus.jraft.JraftConsensus;
+import dev.nightjar.consensus.jraft.RaftFiles;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -41,7 +44,7 @@ class FoundedClusterTest {
     private Consensus start(MemberId member, Transport transport) throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine(changes::happened);
         machines.put(member, machine);
-        return ConsensusEngine.start(config(member), machine, transport);
+        return JraftConsensus.start(config(member), machine, transport);
     }
 
     private RecordingStateMachine machine(MemberId member) {
@@ -57,10 +60,10 @@ class FoundedClusterTest {
     /** Founds three members, writes to them, and stops them once all have all of it. */
     private List<String> live(int beforeSnapshot, int afterSnapshot) throws Exception {
         for (MemberId member : MEMBERS) {
-            ConsensusEngine.found(config(member), snapshot -> {
+            RaftFiles.bootstrap(config(member), snapshot -> {
                 Files.writeString(
                         Files.createDirectories(snapshot.resolve("nested")).resolve("commands"), "given\n");
-                Files.writeString(snapshot.resolve("index"), Long.toString(ConsensusEngine.FOUNDED_INDEX));
+                Files.writeString(snapshot.resolve("index"), Long.toString(RaftFiles.BOOTSTRAP_INDEX));
             });
         }
         List<Consensus> running = new ArrayList<>();
@@ -99,7 +102,7 @@ class FoundedClusterTest {
         List<String> expected = new ArrayList<>(live(beforeSnapshot, afterSnapshot));
         MemberId last = MEMBERS.getLast();
         for (int life = 0; life < 2; life++) {
-            ConsensusEngine.leaveOthers(
+            RaftFiles.forceNewCluster(
                     config(last), List.of(ByteBuffer.wrap(("alone " + life).getBytes(StandardCharsets.UTF_8))));
             expected.add("alone " + life);
             for (int start = 0; start < 2; start++) {

@@ -6,6 +6,9 @@ package dev.nightjar.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.consensus.Membership.Members;
+import dev.nightjar.consensus.Membership.MembershipException;
+import dev.nightjar.consensus.Membership.MembershipFailure;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

@@ -7,6 +7,7 @@ package dev.nightjar.consensus;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.consensus;
 
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

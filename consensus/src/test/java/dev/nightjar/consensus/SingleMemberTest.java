@@ -6,6 +6,8 @@ package dev.nightjar.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.consensus.jraft.JraftConsensus;
+import dev.nightjar.consensus.jraft.RaftFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -26,15 +28,15 @@ class SingleMemberTest {
     }
 
     private Consensus start(RecordingStateMachine machine) throws Exception {
-        return ConsensusEngine.start(config(), machine, Transport.none());
+        return JraftConsensus.start(config(), machine, Transport.none());
     }
 
     @Test
     void a_member_that_is_founded_with_a_state_goes_on_from_there() throws Exception {
-        ConsensusEngine.found(config(), snapshot -> {
+        RaftFiles.bootstrap(config(), snapshot -> {
             Path nested = Files.createDirectories(snapshot.resolve("nested"));
             Files.writeString(nested.resolve("commands"), "given\n");
-            Files.writeString(snapshot.resolve("index"), Long.toString(ConsensusEngine.FOUNDED_INDEX));
+            Files.writeString(snapshot.resolve("index"), Long.toString(RaftFiles.BOOTSTRAP_INDEX));
         });
         for (int life = 0; life < 2; life++) {
             RecordingStateMachine machine = new RecordingStateMachine();
@@ -43,7 +45,7 @@ class SingleMemberTest {
                 assertThat(RecordingStateMachine.propose(consensus, "life " + life)
                                 .applied()
                                 .get())
-                        .isGreaterThan(ConsensusEngine.FOUNDED_INDEX);
+                        .isGreaterThan(RaftFiles.BOOTSTRAP_INDEX);
                 assertThat(machine.commands()).startsWith("given", "life 0").endsWith("life " + life);
             }
         }

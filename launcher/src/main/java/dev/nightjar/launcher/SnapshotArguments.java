@@ -5,7 +5,6 @@
 package dev.nightjar.launcher;
 
 import dev.nightjar.server.bootstrap.Bootstrap;
-import dev.nightjar.server.bootstrap.NewCluster;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.InitialCluster;
 import dev.nightjar.server.config.ServerConfig;
@@ -85,7 +84,7 @@ record SnapshotArguments(CommandWords line) {
         InitialCluster cluster = config.cluster().initial();
         String name = config.member().name();
         cluster.checkMember(name, config.peer().advertiseUrls(), InitialCluster.HostResolver.SYSTEM);
-        Bootstrap bootstrap = NewCluster.of(cluster, name);
+        Bootstrap bootstrap = Bootstrap.forNewCluster(cluster, name);
         String log = line.value("wal-dir", "");
         return new RestoredMember(
                 dataDirectory(), log.isEmpty() ? null : Path.of(log), bootstrap.identity(), bootstrap.members());

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.consensus.ConsensusEngine;
+import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.mvcc.offline.StoreFigures;
 import dev.nightjar.server.node.StoppedMember;
 import java.io.IOException;
@@ -51,7 +51,7 @@ final class StoreSummary {
                 lines,
                 "snapshots",
                 "snapshots",
-                ConsensusEngine.snapshots(member.snapshots()).size(),
+                RaftFiles.listSnapshots(member.snapshots()).size(),
                 true);
         return new StoreSummary(lines);
     }

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.LogCheck;
 import dev.nightjar.consensus.LogCorruptException;
+import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.mvcc.offline.StoreCheck;
 import dev.nightjar.core.storage.CheckResult;
 import dev.nightjar.core.storage.FileSystem;
@@ -60,7 +60,7 @@ final class StoreVerification {
             return null;
         }
         try {
-            LogCheck log = ConsensusEngine.checkLog(member.wal(), member.snapshots());
+            LogCheck log = RaftFiles.checkLog(member.wal(), member.snapshots());
             List<Finding> findings = log.repairs().stream()
                     .map(each -> new Finding(Finding.Kind.CUT_AT_START, each.file(), each.offset(), each.what()))
                     .toList();
@@ -109,7 +109,7 @@ final class StoreVerification {
     /** Returns the entry at which the newest ends; 0 if there is none. What the log no longer has must be in it. */
     private long snapshots(long logBegin) throws IOException {
         Path directory = member.snapshots();
-        List<Path> snapshots = ConsensusEngine.snapshots(directory);
+        List<Path> snapshots = RaftFiles.listSnapshots(directory);
         List<Finding> findings = new ArrayList<>(listed(directory, logBegin));
         // Only the newest counts: an older one is there because a crash came while it was removed.
         for (Path older : snapshots.subList(0, Math.max(0, snapshots.size() - 1))) {
@@ -125,7 +125,7 @@ final class StoreVerification {
     /** What the log and the list of the newest snapshot's files say that is not so. */
     private static List<Finding> listed(Path directory, long logBegin) {
         try {
-            ConsensusEngine.checkSnapshots(directory, logBegin);
+            RaftFiles.checkSnapshots(directory, logBegin);
             return List.of();
         } catch (IOException e) {
             return List.of(new Finding(Finding.Kind.DAMAGE, directory.toString(), 0, String.valueOf(e.getMessage())));

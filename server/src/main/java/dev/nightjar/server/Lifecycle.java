@@ -4,8 +4,8 @@
  */
 package dev.nightjar.server;
 
-import dev.nightjar.consensus.ConsensusEngine;
-import dev.nightjar.consensus.ThreadTracker;
+import dev.nightjar.common.ThreadTracker;
+import dev.nightjar.consensus.jraft.JraftConsensus;
 import dev.nightjar.wire.EventLoops;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -14,8 +14,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Starts and stops servers on a thread of their own while the caller waits. An interrupt of the caller then cannot cut a
- * shutdown short, and libraries leave no thread-local values on it, which would keep the class loader alive.
+ * Starts and stops servers on a thread of their own while the caller waits. An interrupt of the caller then cannot cut
+ * a shutdown short, and libraries leave no thread-local values on it, which would keep the class loader alive.
  */
 final class Lifecycle {
     private static final AtomicBoolean PRELOADED = new AtomicBoolean();
@@ -29,12 +29,14 @@ final class Lifecycle {
             PRELOADER.start("nightjar-preload", () -> {
                 useOwnClassLoader();
                 EventLoops.load();
-                ConsensusEngine.load();
+                JraftConsensus.preload();
             });
         }
     }
 
-    /** JRaft finds its services through the context class loader. The caller's may not see us, as in a Spring Boot jar. */
+    /**
+     * JRaft finds its services through the context class loader. The caller's may not see us, as in a Spring Boot jar.
+     */
     private static void useOwnClassLoader() {
         Thread.currentThread().setContextClassLoader(Lifecycle.class.getClassLoader());
     }

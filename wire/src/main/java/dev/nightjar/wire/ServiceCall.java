@@ -4,6 +4,7 @@
  */
 package dev.nightjar.wire;
 
+import dev.nightjar.common.SerialExecutor;
 import io.grpc.Attributes;
 import io.grpc.Context;
 import io.grpc.Drainable;

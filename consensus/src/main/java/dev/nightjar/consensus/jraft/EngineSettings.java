@@ -7,14 +7,22 @@ package dev.nightjar.consensus.jraft;
 import com.alipay.sofa.jraft.option.ApplyTaskMode;
 import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.option.ReadOnlyOption;
+import com.alipay.sofa.jraft.util.concurrent.FixedThreadsExecutorGroup;
+import com.alipay.sofa.jraft.util.concurrent.SingleThreadExecutor;
+import dev.nightjar.common.SerialExecutor;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.Transport;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.Iterator;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 
 /** The engine's settings, with a reason for each that is not its default. */
 final class EngineSettings {
-    /** More than the proposals that may be in flight, urgent ones included, so that no queue of the engine is ever full. */
+    /**
+     * More than the proposals that may be in flight, urgent ones included, so that no queue of the engine is ever full.
+     */
     private static final int RING_SIZE = 2 * ConsensusConfig.Limits.MAX_PROPOSALS_IN_FLIGHT;
 
     /** One group of the log; small groups waste syncs. */
@@ -57,7 +65,7 @@ final class EngineSettings {
         options.setRpcProcessorThreadPoolSize(6); // callbacks of votes and snapshots
         options.setRpcDefaultTimeout(2 * electionMillis); // a lost append is noticed after this
         options.setRpcInstallSnapshotTimeout(SNAPSHOT_MILLIS);
-        options.setAppendEntriesExecutors(new SerialExecutor.Group(executor, RequestReceiver.LOG_REQUESTS_PER_MEMBER));
+        options.setAppendEntriesExecutors(new ReplicatorExecutors(executor, RequestReceiver.LOG_REQUESTS_PER_MEMBER));
         tune(options.getRaftOptions(), config, electionMillis);
         return options;
     }
@@ -75,5 +83,49 @@ final class EngineSettings {
                 Math.max(1, electionMillis / (int) config.timing().heartbeat().toMillis()));
         options.setEnableLogEntryChecksum(false); // the log and the messages have their own, which are faster
         options.setOpenStatistics(false);
+    }
+
+    /** Gives each replicator a serial executor on the member's threads. JRaft's default is a static thread pool. */
+    private record ReplicatorExecutors(Executor executor, int maxQueuedTasks) implements FixedThreadsExecutorGroup {
+        @Override
+        public SingleThreadExecutor next() {
+            return new ReplicatorExecutor(executor, maxQueuedTasks);
+        }
+
+        @Override
+        public void execute(int index, Runnable task) {
+            executor.execute(task);
+        }
+
+        @Override
+        public Iterator<SingleThreadExecutor> iterator() {
+            return Collections.emptyIterator();
+        }
+
+        @Override
+        public boolean shutdownGracefully() {
+            return true;
+        }
+
+        @Override
+        public boolean shutdownGracefully(long timeout, TimeUnit unit) {
+            return true;
+        }
+    }
+
+    private static final class ReplicatorExecutor extends SerialExecutor implements SingleThreadExecutor {
+        ReplicatorExecutor(Executor delegate, int maxQueuedTasks) {
+            super(delegate, maxQueuedTasks);
+        }
+
+        @Override
+        public boolean shutdownGracefully() {
+            return true;
+        }
+
+        @Override
+        public boolean shutdownGracefully(long timeout, TimeUnit unit) {
+            return true;
+        }
     }
 }

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.consensus.jraft;
 
-import dev.nightjar.consensus.TaskRunner;
-import dev.nightjar.consensus.ThreadTracker;
+import dev.nightjar.common.TaskRunner;
+import dev.nightjar.common.ThreadTracker;
 import java.util.ArrayDeque;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;

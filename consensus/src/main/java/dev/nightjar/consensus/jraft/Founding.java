@@ -10,7 +10,6 @@ import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.storage.snapshot.Snapshot;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotMetaTable;
 import dev.nightjar.consensus.ConsensusConfig;
-import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.log.DiskFiles;
 import dev.nightjar.consensus.log.LogFiles;
@@ -32,16 +31,16 @@ import java.util.stream.Stream;
 final class Founding {
     private Founding() {}
 
-    /** See {@link ConsensusEngine#found}. */
-    static void found(ConsensusConfig config, ConsensusEngine.Founder founder) throws IOException {
+    /** See {@link RaftFiles#bootstrap}. */
+    static void found(ConsensusConfig config, RaftFiles.InitialState founder) throws IOException {
         Path directory = config.snapshotDirectory();
-        Path snapshot = directory.resolve(Snapshot.JRAFT_SNAPSHOT_PREFIX + ConsensusEngine.FOUNDED_INDEX);
+        Path snapshot = directory.resolve(Snapshot.JRAFT_SNAPSHOT_PREFIX + RaftFiles.BOOTSTRAP_INDEX);
         OwnerOnlyFiles.createDirectories(snapshot);
         founder.save(snapshot);
         LocalSnapshotMetaTable table = new LocalSnapshotMetaTable(new RaftOptions());
         SnapshotMeta.Builder meta = SnapshotMeta.newBuilder()
-                .setLastIncludedIndex(ConsensusEngine.FOUNDED_INDEX)
-                .setLastIncludedTerm(ConsensusEngine.FOUNDED_TERM);
+                .setLastIncludedIndex(RaftFiles.BOOTSTRAP_INDEX)
+                .setLastIncludedTerm(RaftFiles.BOOTSTRAP_TERM);
         config.initialVoters()
                 .forEach(voter -> meta.addPeers(PeerIds.peerOf(voter).toString()));
         table.setMeta(meta.build());
@@ -67,14 +66,14 @@ final class Founding {
     private static void log(ConsensusConfig config) throws IOException {
         LogFiles voteFiles = config.instruments().disk().open(config.snapshotDirectory());
         VoteStorage vote = VoteStorage.open(new StateFile(voteFiles, "vote", true), failure -> {});
-        if (!vote.setTermAndVotedFor(ConsensusEngine.FOUNDED_TERM, PeerId.emptyPeer())) {
+        if (!vote.setTermAndVotedFor(RaftFiles.BOOTSTRAP_TERM, PeerId.emptyPeer())) {
             throw new IOException("cannot write the vote in " + config.snapshotDirectory());
         }
         LogOptions options = new LogOptions(
                 config.limits().segmentBytes(), true, config.instruments().ticker(), LogObserver.NONE, Runnable::run);
         LogFiles files = config.instruments().disk().open(config.logDirectory());
         try (SegmentedLog log = SegmentedLog.open(files, options, entry -> {})) {
-            log.reset(ConsensusEngine.FOUNDED_INDEX + 1);
+            log.reset(RaftFiles.BOOTSTRAP_INDEX + 1);
         }
         for (Path parent : List.of(config.logDirectory(), config.snapshotDirectory())) {
             DiskFiles.syncDirectory(parent);

@@ -12,29 +12,25 @@ import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.rpc.RpcRequests;
+import dev.nightjar.common.TaskRunner;
+import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.consensus.Activity;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
-import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.ConsensusStatus;
-import dev.nightjar.consensus.LogCheck;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Membership;
 import dev.nightjar.consensus.Proposal;
-import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.consensus.StateMachine;
-import dev.nightjar.consensus.TaskRunner;
-import dev.nightjar.consensus.ThreadTracker;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.consensus.log.SegmentedLog;
 import dev.nightjar.consensus.log.StateFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
@@ -120,53 +116,23 @@ public final class JraftConsensus implements Consensus {
     }
 
     /** Loads JRaft's message classes and its node. */
-    public static void load() {
+    public static void preload() {
         var _ = RpcRequests.getDescriptor();
         var _ = NodeImpl.TIMER_FACTORY;
     }
 
-    /** See {@link dev.nightjar.consensus.ConsensusEngine#readLog}. */
-    public static OpeningLog readLog(ConsensusConfig config) {
-        return OpeningLog.begin(config);
+    /** Loads the log and starts a member. */
+    public static Consensus start(ConsensusConfig config, StateMachine stateMachine, Transport transport)
+            throws IOException {
+        return start(LogLoader.start(config), stateMachine, transport);
     }
 
-    /** Starts a member; see {@link dev.nightjar.consensus.ConsensusEngine#start}. */
-    public static Consensus start(OpeningLog log, StateMachine stateMachine, Transport transport) throws IOException {
+    /** Starts a member; see {@link JraftConsensus#start}. */
+    public static Consensus start(LogLoader log, StateMachine stateMachine, Transport transport) throws IOException {
         try (log) {
             ConsensusConfig config = log.config();
             LogFiles voteFiles = config.instruments().disk().open(config.snapshotDirectory());
             return start(log, stateMachine, transport, voteFiles);
-        }
-    }
-
-    /** See {@link ConsensusEngine#found}. */
-    public static void found(ConsensusConfig config, ConsensusEngine.Founder founder) throws IOException {
-        Founding.found(config, founder);
-    }
-
-    /** See {@link ConsensusEngine#leaveOthers}. */
-    public static void leaveOthers(ConsensusConfig config, List<ByteBuffer> commands) throws IOException {
-        LastMember.make(config, commands);
-    }
-
-    /** See {@link dev.nightjar.consensus.ConsensusEngine#snapshots}. */
-    public static List<Path> snapshots(Path directory) throws IOException {
-        return SnapshotFiles.all(directory);
-    }
-
-    /** See {@link dev.nightjar.consensus.ConsensusEngine#checkSnapshots}. */
-    public static void checkSnapshots(Path directory, long firstIndex) throws IOException {
-        SnapshotFiles.check(directory, firstIndex);
-    }
-
-    /** See {@link dev.nightjar.consensus.ConsensusEngine#checkLog}. */
-    public static LogCheck checkLog(Path logDirectory, Path snapshotDirectory) throws IOException {
-        List<LogCheck.Repair> repairs = new ArrayList<>();
-        LogFiles voteFiles = SegmentedLog.readOnly(snapshotDirectory, repairs::add);
-        VoteStorage vote = VoteStorage.open(new StateFile(voteFiles, "vote", false), failure -> {});
-        try (SegmentedLog log = SegmentedLog.check(SegmentedLog.readOnly(logDirectory, repairs::add))) {
-            vote.check(log);
-            return new LogCheck(log.firstIndex(), log.lastIndex(), List.copyOf(repairs));
         }
     }
 
@@ -178,12 +144,12 @@ public final class JraftConsensus implements Consensus {
             LogFiles logFiles,
             LogFiles voteFiles)
             throws IOException {
-        try (OpeningLog log = OpeningLog.begin(config, logFiles)) {
+        try (LogLoader log = LogLoader.start(config, logFiles)) {
             return start(log, stateMachine, transport, voteFiles);
         }
     }
 
-    private static Consensus start(OpeningLog log, StateMachine stateMachine, Transport transport, LogFiles voteFiles)
+    private static Consensus start(LogLoader log, StateMachine stateMachine, Transport transport, LogFiles voteFiles)
             throws IOException {
         JraftConsensus consensus = new JraftConsensus(log.config(), stateMachine, transport, log.threads());
         boolean started = false;
@@ -198,10 +164,10 @@ public final class JraftConsensus implements Consensus {
         }
     }
 
-    private void open(OpeningLog opening, LogFiles voteFiles, StateMachine stateMachine) throws IOException {
+    private void open(LogLoader opening, LogFiles voteFiles, StateMachine stateMachine) throws IOException {
         VoteStorage vote = VoteStorage.open(new StateFile(voteFiles, "vote", config.fsync()), driver::failing);
         driver.resumeAt(vote.getTerm());
-        OpeningLog.Opened found = opening.finish();
+        LogLoader.Opened found = opening.finish();
         SegmentedLog opened = found.log();
         log = opened;
         ownLog.open(opened::lastIndex, opened::lastTerm);

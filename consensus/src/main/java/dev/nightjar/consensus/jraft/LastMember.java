@@ -9,7 +9,6 @@ import com.alipay.sofa.jraft.entity.LogEntry;
 import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.entity.PeerId;
 import dev.nightjar.consensus.ConsensusConfig;
-import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.consensus.log.LogOptions;
@@ -29,7 +28,7 @@ import java.util.List;
 final class LastMember {
     private LastMember() {}
 
-    /** See {@link ConsensusEngine#leaveOthers}. */
+    /** See {@link RaftFiles#forceNewCluster}. */
     static void make(ConsensusConfig config, List<ByteBuffer> commands) throws IOException {
         LogFiles voteFiles = config.instruments().disk().open(config.snapshotDirectory());
         VoteStorage vote = VoteStorage.open(new StateFile(voteFiles, "vote", true), failure -> {});

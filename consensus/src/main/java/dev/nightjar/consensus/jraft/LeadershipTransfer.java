@@ -6,10 +6,10 @@ package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.core.NodeImpl;
+import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.consensus.ProposalFailure;
-import dev.nightjar.consensus.TaskRunner;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;

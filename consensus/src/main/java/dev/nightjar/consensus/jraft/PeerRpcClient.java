@@ -16,6 +16,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
 import com.alipay.sofa.jraft.util.Endpoint;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
+import dev.nightjar.common.SerialExecutor;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Transport;
@@ -176,7 +177,7 @@ final class PeerRpcClient implements RpcClient {
                 Runnable rest = () -> finish(answer, null);
                 boolean isDone = isShort(answer)
                         && executor instanceof SerialExecutor inOrder
-                        && inOrder.tryHere(() -> {
+                        && inOrder.tryRunInline(() -> {
                             EngineTasks.runWithTasks(rest);
                             return true;
                         });
@@ -233,8 +234,9 @@ final class PeerRpcClient implements RpcClient {
         }
 
         /**
-         * Whether the other member has refused entries or a probe, and the engine has not waited for that and has begun to
-         * send it a snapshot. The engine would give that up and never send another one; after an error it begins again.
+         * Whether the other member has refused entries or a probe, and the engine has not waited for that and has begun
+         * to send it a snapshot. The engine would give that up and never send another one; after an error it begins
+         * again.
          */
         private boolean isOvertaken(Message answer) {
             return request instanceof AppendEntriesRequest append

@@ -8,7 +8,7 @@ import com.alipay.sofa.jraft.Closure;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.error.RaftError;
 import dev.nightjar.consensus.Proposal;
-import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**

@@ -11,6 +11,7 @@ import com.alipay.sofa.jraft.entity.LogEntry;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
+import dev.nightjar.common.SerialExecutor;
 import dev.nightjar.consensus.ConsensusConfig;
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
@@ -24,9 +25,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The engine's node, for threads that must not wait. The engine hands each step to a thread of its own, and a lone write
- * went through a dozen of them, each of which the system had to wake. Here the thread that brings a short step does it,
- * if no other is inside the node. Any thread.
+ * The engine's node, for threads that must not wait. The engine hands each step to a thread of its own, and a lone
+ * write went through a dozen of them, each of which the system had to wake. Here the thread that brings a short step
+ * does it, if no other is inside the node. Any thread.
  *
  * <p>The engine has no door for that: its own thread for proposals calls a private method, and so does this class. It
  * does not load if another version of the engine has it no more.
@@ -75,12 +76,12 @@ class QuickNode extends NodeImpl {
     }
 
     /**
-     * Puts an entry into the log, behind those that the same thread has brought before, and sends it. What becomes of it
-     * is told by the task.
+     * Puts an entry into the log, behind those that the same thread has brought before, and sends it. What becomes of
+     * it is told by the task.
      */
     final void propose(Task task) {
         boolean isShort = task.getData().remaining() <= SHORT_BYTES;
-        if (!isShort || !proposals.tryHere(() -> tryHere(() -> append(task)))) {
+        if (!isShort || !proposals.tryRunInline(() -> tryHere(() -> append(task)))) {
             proposals.execute(() -> append(task));
         }
     }

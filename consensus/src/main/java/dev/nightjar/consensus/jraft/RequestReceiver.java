@@ -22,6 +22,7 @@ import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
 import com.alipay.sofa.jraft.storage.FileService;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
+import dev.nightjar.common.SerialExecutor;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Transport;
@@ -41,8 +42,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes requests of other members and gives them to the engine: those of one member's log lane in order, all others side
- * by side. Off the transport's threads, except for heartbeats and short ones of the log lane.
+ * Takes requests of other members and gives them to the engine: those of one member's log lane in order, all others
+ * side by side. Off the transport's threads, except for heartbeats and short ones of the log lane.
  */
 final class RequestReceiver implements Transport.Receiver {
     private static final Logger LOG = LoggerFactory.getLogger(RequestReceiver.class);
@@ -140,7 +141,7 @@ final class RequestReceiver implements Transport.Receiver {
                     SerialExecutor inOrder = logLanes.get(Math.floorMod(from.hashCode(), LOG_LANES));
                     Runnable task = () -> handle(current, from, request, answer);
                     if (request.remaining() > QuickNode.SHORT_BYTES
-                            || !inOrder.tryHere(() -> shortcut.tryHere(from, task))) {
+                            || !inOrder.tryRunInline(() -> shortcut.tryHere(from, task))) {
                         inOrder.execute(task);
                     }
                 }

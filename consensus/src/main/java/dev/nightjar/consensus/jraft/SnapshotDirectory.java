@@ -14,7 +14,7 @@ import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotStorage;
 import com.alipay.sofa.jraft.util.Utils;
 import dev.nightjar.consensus.ConsensusException;
-import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.log.OwnerOnlyFiles;
@@ -29,8 +29,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The engine's directory of snapshots, with a {@link SnapshotFetch} for those of others and two of its habits mended. Any
- * thread; the engine saves, fetches or loads one snapshot at a time.
+ * The engine's directory of snapshots, with a {@link SnapshotFetch} for those of others and two of its habits mended.
+ * Any thread; the engine saves, fetches or loads one snapshot at a time.
  *
  * <ul>
  *   <li>It would end the member for a snapshot that it cannot begin, as on a full disk. Whoever asks is told instead.

@@ -7,9 +7,9 @@ package dev.nightjar.consensus.jraft;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.error.RaftError;
+import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.ConsensusException;
-import dev.nightjar.consensus.ProposalFailure;
-import dev.nightjar.consensus.TaskRunner;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 

@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
-import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
@@ -33,7 +32,7 @@ class EngineSignalsTest {
         ConsensusConfig config = ConsensusConfig.of(
                 SELF, List.of(SELF), directory.resolve("wal"), directory.resolve("snap"), System::nanoTime);
         CountDownLatch sampled = new CountDownLatch(1);
-        try (Consensus _ = ConsensusEngine.start(config, machine, Transport.none());
+        try (Consensus _ = JraftConsensus.start(config, machine, Transport.none());
                 RecordingStream profile = new RecordingStream()) {
             machine.awaitLeading();
             profile.enable("jdk.ExecutionSample").withPeriod(Duration.ofMillis(10));

@@ -12,7 +12,7 @@ import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.log.HostileFiles;

@@ -10,7 +10,6 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
-import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
@@ -77,7 +76,7 @@ class FairVoterTest {
         ConsensusConfig config =
                 ConsensusConfig.of(SELF, voters, directory.resolve("wal"), directory.resolve("snap"), System::nanoTime);
         DoorOnly door = new DoorOnly();
-        try (Consensus _ = ConsensusEngine.start(config, new RecordingStateMachine(), door)) {
+        try (Consensus _ = JraftConsensus.start(config, new RecordingStateMachine(), door)) {
             assertThat(isGranted(door, SILENT)).isTrue();
             assertThat(isGranted(door, NEW)).isTrue();
         }

@@ -9,9 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
-import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.LogCorruptException;
-import dev.nightjar.consensus.LogReading;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
@@ -44,7 +42,7 @@ class ReadLogTest {
 
     private void write() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine();
-        try (Consensus consensus = ConsensusEngine.start(config(), machine, Transport.none())) {
+        try (Consensus consensus = JraftConsensus.start(config(), machine, Transport.none())) {
             machine.awaitLeading();
             for (int i = 0; i < ENTRIES; i++) {
                 RecordingStateMachine.propose(consensus, "entry " + i).applied().get(20, TimeUnit.SECONDS);
@@ -90,15 +88,15 @@ class ReadLogTest {
         int torn = tear(segment);
         Map<String, byte[]> before = content();
 
-        ConsensusEngine.readLog(config()).close();
+        LogLoader.start(config()).close();
 
         Map<String, byte[]> after = content();
         assertThat(after.keySet()).isEqualTo(before.keySet());
         before.forEach((name, bytes) -> assertThat(after.get(name)).as(name).isEqualTo(bytes));
 
         RecordingStateMachine machine = new RecordingStateMachine();
-        LogReading log = ConsensusEngine.readLog(config());
-        try (Consensus consensus = ConsensusEngine.start(log, machine, Transport.none())) {
+        LogLoader log = LogLoader.start(config());
+        try (Consensus consensus = JraftConsensus.start(log, machine, Transport.none())) {
             machine.awaitLeading();
             log.close(); // it is the member's now
             RecordingStateMachine.propose(consensus, "one more").applied().get(20, TimeUnit.SECONDS);
@@ -111,18 +109,18 @@ class ReadLogTest {
 
     @Test
     void a_log_that_is_not_there_is_not_made_by_reading_it() throws Exception {
-        ConsensusEngine.readLog(config()).close();
+        LogLoader.start(config()).close();
         assertThat(directory).isEmptyDirectory();
 
         Files.createDirectory(directory.resolve("wal"));
-        ConsensusEngine.readLog(config()).close();
+        LogLoader.start(config()).close();
         assertThat(directory.resolve("wal")).isEmptyDirectory();
     }
 
     /** Reads the log, gives it up and returns how many files of it are open still. */
     private int openAfterGivingUp() throws IOException {
         CountingFiles files = new CountingFiles(DiskFiles.at(directory.resolve("wal")));
-        OpeningLog.begin(config(), files).close();
+        LogLoader.start(config(), files).close();
         assertThat(files.opened()).isGreaterThan(1);
         return files.open();
     }
@@ -142,7 +140,7 @@ class ReadLogTest {
         assertThat(openAfterGivingUp()).isZero();
 
         CountingFiles files = new CountingFiles(DiskFiles.at(directory.resolve("wal")));
-        try (OpeningLog log = OpeningLog.begin(config(), files)) {
+        try (LogLoader log = LogLoader.start(config(), files)) {
             assertThatThrownBy(log::finish).isInstanceOf(LogCorruptException.class);
         }
         assertThat(files.opened()).isGreaterThan(1);
@@ -150,13 +148,13 @@ class ReadLogTest {
     }
 
     private long end() throws IOException {
-        try (LogReading log = ConsensusEngine.readLog(config())) {
+        try (LogLoader log = LogLoader.start(config())) {
             return log.end();
         }
     }
 
     private long lastIndex() throws IOException {
-        return ConsensusEngine.checkLog(directory.resolve("wal"), directory.resolve("snap"))
+        return RaftFiles.checkLog(directory.resolve("wal"), directory.resolve("snap"))
                 .lastIndex();
     }
 
@@ -199,7 +197,7 @@ class ReadLogTest {
 
     private long writeMoreAndTakeSnapshot() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine();
-        try (Consensus consensus = ConsensusEngine.start(config(), machine, Transport.none())) {
+        try (Consensus consensus = JraftConsensus.start(config(), machine, Transport.none())) {
             machine.awaitLeading();
             RecordingStateMachine.propose(consensus, "one more").applied().get(20, TimeUnit.SECONDS);
             return consensus.snapshot().get(20, TimeUnit.SECONDS);
@@ -214,9 +212,9 @@ class ReadLogTest {
         bytes[200] ^= 1;
         Files.write(segment, bytes);
 
-        LogReading log = ConsensusEngine.readLog(config());
+        LogLoader log = LogLoader.start(config());
 
-        assertThatThrownBy(() -> ConsensusEngine.start(log, new RecordingStateMachine(), Transport.none()))
+        assertThatThrownBy(() -> JraftConsensus.start(log, new RecordingStateMachine(), Transport.none()))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining(segment.toString())
                 .hasMessageContaining("is damaged");

@@ -6,6 +6,7 @@ package dev.nightjar.server.bootstrap;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.server.config.InitialCluster;
 import dev.nightjar.server.node.Identity;
 import java.util.List;
 
@@ -20,5 +21,10 @@ public record Bootstrap(Identity identity, List<MemberId> voters, List<Member> m
     public Bootstrap {
         voters = List.copyOf(voters);
         members = List.copyOf(members);
+    }
+
+    /** Returns the bootstrap of the member called {@code name}, which must be listed in {@code cluster}. */
+    public static Bootstrap forNewCluster(InitialCluster cluster, String name) {
+        return NewCluster.of(cluster, name);
     }
 }

@@ -6,8 +6,8 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.ConsensusConfig;
-import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.CommandType;
@@ -47,7 +47,7 @@ public final class ForcedMember {
                     .addKeyValue("cluster-id", Long.toHexString(identity.clusterId()))
                     .addKeyValue("local-member-id", self.toString())
                     .log("forcing restart member");
-            ConsensusEngine.leaveOthers(
+            RaftFiles.forceNewCluster(
                     ConsensusConfig.of(self, List.of(self), directory.wal(), directory.snapshots(), System::nanoTime),
                     List.of(keepOnly(self)));
         } catch (IOException e) {

@@ -6,7 +6,7 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal;
-import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.core.apply.CommandCodec;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;

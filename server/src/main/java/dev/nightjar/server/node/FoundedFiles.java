@@ -6,8 +6,8 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.ConsensusConfig;
-import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.LoginObserver;
 import dev.nightjar.core.backup.RestoredState;
@@ -58,15 +58,15 @@ record FoundedFiles(Path root, Path wal, MemberId self, List<Member> members) {
                 RestoredState state = new RestoredState(
                         store,
                         new Registries(store, leases, LoginObserver.NONE),
-                        ConsensusEngine.FOUNDED_INDEX,
-                        ConsensusEngine.FOUNDED_TERM);
+                        RaftFiles.BOOTSTRAP_INDEX,
+                        RaftFiles.BOOTSTRAP_TERM);
                 if (backup != null) {
                     backup.writeRest(state);
                 }
                 members.forEach(state::member);
                 state.commit();
                 store.cut();
-                ConsensusEngine.found(consensus(), store::checkpoint);
+                RaftFiles.bootstrap(consensus(), store::checkpoint);
                 return new RestoredMember.Restored(store.publishedRevision(), store.keyCount());
             }
         }

@@ -6,7 +6,7 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.Proposal;
-import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;

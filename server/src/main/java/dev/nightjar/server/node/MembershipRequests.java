@@ -8,10 +8,10 @@ import static dev.nightjar.server.node.MembershipKeeper.RETRY;
 import static dev.nightjar.server.node.MembershipKeeper.UNKNOWN_OUTCOME;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.consensus.TaskRunner;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.MemberChange;

@@ -7,9 +7,9 @@ package dev.nightjar.server.node;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
-import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.jraft.LogLoader;
 import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
@@ -80,7 +80,7 @@ public final class Node implements AutoCloseable {
             files = NodeFiles.open(
                     settings,
                     disk,
-                    (directory, reserve) -> ConsensusEngine.readLog(
+                    (directory, reserve) -> LogLoader.start(
                             consensusConfig(settings, directory, path -> disk.log(path, reserve::makeRoom), observers)),
                     threads.maintenance());
             NodeParts parts = new NodeParts(settings, files, threads, network, observers);

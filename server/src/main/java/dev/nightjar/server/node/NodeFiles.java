@@ -5,14 +5,15 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.consensus.Consensus;
-import dev.nightjar.consensus.ConsensusEngine;
-import dev.nightjar.consensus.LogReading;
 import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.consensus.Members;
 import dev.nightjar.consensus.Membership;
+import dev.nightjar.consensus.Membership.Members;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.Transport;
+import dev.nightjar.consensus.jraft.JraftConsensus;
+import dev.nightjar.consensus.jraft.LogLoader;
+import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
@@ -45,7 +46,7 @@ final class NodeFiles implements AutoCloseable {
     private final DataDirectory directory;
     private final MemberDisk disk;
     private final DiskReserve reserve;
-    private final LogReading log;
+    private final LogLoader log;
     private final LeaseTable leases;
     private final MvccStore store;
     private @Nullable PeerLedger ledger;
@@ -54,7 +55,7 @@ final class NodeFiles implements AutoCloseable {
             DataDirectory directory,
             MemberDisk disk,
             DiskReserve reserve,
-            LogReading log,
+            LogLoader log,
             LeaseTable leases,
             MvccStore store) {
         this.disk = disk;
@@ -67,7 +68,7 @@ final class NodeFiles implements AutoCloseable {
 
     /** Begins to read the consensus log of a directory, without a change. */
     interface LogReader {
-        LogReading begin(DataDirectory directory, DiskReserve reserve);
+        LogLoader begin(DataDirectory directory, DiskReserve reserve);
     }
 
     /**
@@ -82,7 +83,7 @@ final class NodeFiles implements AutoCloseable {
             throws UnusableFilesException {
         DataDirectory directory =
                 DataDirectory.open(settings.dataDirectory(), settings.logDirectory(), settings.identity());
-        LogReading log = null;
+        LogLoader log = null;
         NodeFiles files = null;
         try {
             DiskReserve reserve = DiskReserve.of(directory.reserve(), () -> disk.usableBytes(settings.dataDirectory()));
@@ -171,7 +172,7 @@ final class NodeFiles implements AutoCloseable {
                     disk.log(directory.root(), _ -> false),
                     directory.ownership().incarnation(),
                     hasEntries());
-            Consensus consensus = ConsensusEngine.start(log, stateMachine, transport);
+            Consensus consensus = JraftConsensus.start(log, stateMachine, transport);
             boolean started = false;
             try {
                 requireSameCluster(consensus.membership().members(), registry);
@@ -191,7 +192,7 @@ final class NodeFiles implements AutoCloseable {
 
     private boolean hasEntries() throws IOException {
         return Ownership.hasLog(directory.wal())
-                && (store.appliedIndex() > ConsensusEngine.FOUNDED_INDEX || log.end() > ConsensusEngine.FOUNDED_INDEX);
+                && (store.appliedIndex() > RaftFiles.BOOTSTRAP_INDEX || log.end() > RaftFiles.BOOTSTRAP_INDEX);
     }
 
     /** Available after {@link #startLog}. */
@@ -223,8 +224,8 @@ final class NodeFiles implements AutoCloseable {
     }
 
     /**
-     * Refuses a log that names nobody of whom the store has heard. Neither of them has to name this member: a new one gets
-     * first what was written before it came, and may be started again after any part of that.
+     * Refuses a log that names nobody of whom the store has heard. Neither of them has to name this member: a new one
+     * gets first what was written before it came, and may be started again after any part of that.
      */
     private void requireSameCluster(Members named, MemberRegistry registry) throws IOException {
         Set<Long> known = new HashSet<>(registry.removed().keySet());

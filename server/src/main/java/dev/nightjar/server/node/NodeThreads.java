@@ -4,8 +4,8 @@
  */
 package dev.nightjar.server.node;
 
-import dev.nightjar.consensus.TaskRunner;
-import dev.nightjar.consensus.ThreadTracker;
+import dev.nightjar.common.TaskRunner;
+import dev.nightjar.common.ThreadTracker;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -119,7 +119,9 @@ final class NodeThreads implements AutoCloseable {
         every(ticker, millis, task);
     }
 
-    /** The same on a thread that runs nothing else, because a hung disk can block the ticker on one of JRaft's locks. */
+    /**
+     * The same on a thread that runs nothing else, because a hung disk can block the ticker on one of JRaft's locks.
+     */
     void watchEvery(long millis, Runnable task) {
         every(watchdog, millis, task);
     }

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server.node;
 
-import dev.nightjar.consensus.ThreadTracker;
+import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.consensus.log.StateFile;
 import dev.nightjar.server.node.PeerHello.Run;

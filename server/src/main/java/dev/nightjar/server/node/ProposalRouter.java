@@ -8,7 +8,7 @@ import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal;
-import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.server.node.ProposalBatch.Stage;
 import dev.nightjar.server.node.ProposalBatch.Stage.Kind;
@@ -43,12 +43,10 @@ import org.jspecify.annotations.Nullable;
  * <ol>
  *   <li>this member has heard of a leader of a later term, say 7: a majority has voted in term 7;
  *   <li>a read barrier that began after that has passed: its leader had a majority's word that there is no later one,
- *       which none of a term before 7 can have had, and had committed an entry of its own term. All that is committed up
- *       to that entry is applied here.
- * </ol>
- *
- * Terms never fall along a log. So behind that entry there can be none of term 5 for ever, and if there were one before
- * it, it would have been applied here: {@link OwnEntries#applied} would have ended its way.
+ *       which none of a term before 7 can have had, and had committed an entry of its own term. All that is committed
+ *       up to that entry is applied here.
+ * </ol> Terms never fall along a log. So behind that entry there can be none of term 5 for ever, and if there were one
+ * before it, it would have been applied here: {@link OwnEntries#applied} would have ended its way.
  */
 final class ProposalRouter {
     private final OwnEntries entries;

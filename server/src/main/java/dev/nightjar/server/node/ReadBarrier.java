@@ -4,10 +4,10 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusException;
-import dev.nightjar.consensus.ProposalFailure;
-import dev.nightjar.consensus.TaskRunner;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.core.ApiError;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;

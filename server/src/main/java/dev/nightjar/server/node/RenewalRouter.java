@@ -4,9 +4,9 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.consensus.TaskRunner;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;

@@ -10,7 +10,7 @@ import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Membership;
 import dev.nightjar.consensus.Proposal;
-import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.core.apply.LeaseTimestamps;
 import dev.nightjar.core.lease.Lessor;
 import java.nio.ByteBuffer;

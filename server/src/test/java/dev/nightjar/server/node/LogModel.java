@@ -9,7 +9,7 @@ import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal;
-import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;

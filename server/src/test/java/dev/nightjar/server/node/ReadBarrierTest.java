@@ -6,9 +6,9 @@ package dev.nightjar.server.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.common.TaskRunner;
+import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.consensus.Consensus;
-import dev.nightjar.consensus.TaskRunner;
-import dev.nightjar.consensus.ThreadTracker;
 import dev.nightjar.core.ApiError;
 import java.time.Duration;
 import java.util.ArrayList;

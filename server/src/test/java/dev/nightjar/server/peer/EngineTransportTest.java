@@ -8,12 +8,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
-import dev.nightjar.consensus.ConsensusEngine;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal;
-import dev.nightjar.consensus.ProposalFailure;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.consensus.StateMachine;
+import dev.nightjar.consensus.jraft.JraftConsensus;
 import dev.nightjar.server.peer.TestPeers.Peer;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -79,7 +79,7 @@ class EngineTransportTest {
         var config = ConsensusConfig.of(id, ALL, home.resolve("wal"), home.resolve("snap"), System::nanoTime)
                 .withTiming(new ConsensusConfig.Timing(Duration.ofSeconds(2), Duration.ofMillis(100)));
         var applied = new Applied();
-        Consensus consensus = ConsensusEngine.start(config, applied, new EngineTransport(peer.network()));
+        Consensus consensus = JraftConsensus.start(config, applied, new EngineTransport(peer.network()));
         running.put(id, new Member(peer, consensus, applied));
     }
 

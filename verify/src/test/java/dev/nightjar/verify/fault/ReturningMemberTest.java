@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.PutRequest;
-import dev.nightjar.consensus.ConsensusEngine;
+import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
@@ -136,7 +136,7 @@ class ReturningMemberTest {
     }
 
     private static void damageVoter(Path dataDirectory, long voter) throws IOException {
-        for (Path snapshot : ConsensusEngine.snapshots(dataDirectory.resolve("snap"))) {
+        for (Path snapshot : RaftFiles.listSnapshots(dataDirectory.resolve("snap"))) {
             Path list = snapshot.resolve("__raft_snapshot_meta");
             String content = Files.readString(list, StandardCharsets.ISO_8859_1);
             String damaged = content.replace(Long.toHexString(voter), Long.toHexString(voter ^ 1));

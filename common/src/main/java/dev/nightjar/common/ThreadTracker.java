@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.consensus;
+package dev.nightjar.common;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -14,8 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Creates daemon threads and waits for them to exit. A terminated executor is not enough for an embedded server, because
- * its threads are still alive for a moment. Thread-safe.
+ * Creates daemon threads and waits for them to exit. A terminated executor is not enough for an embedded server,
+ * because its threads are still alive for a moment. Thread-safe.
  */
 public final class ThreadTracker {
     private static final Logger LOG = LoggerFactory.getLogger(ThreadTracker.class);

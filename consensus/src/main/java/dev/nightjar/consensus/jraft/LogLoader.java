@@ -5,8 +5,8 @@
 package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.entity.LogEntry;
+import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.consensus.ConsensusConfig;
-import dev.nightjar.consensus.ThreadTracker;
 import dev.nightjar.consensus.log.HeldFiles;
 import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.consensus.log.LogOptions;
@@ -27,8 +27,8 @@ import org.slf4j.LoggerFactory;
  * <p>What is found wrong is told by {@link #finish}, and what has to be changed on the disk waits for it: it makes no
  * difference to anybody else when the reading began.
  */
-public final class OpeningLog implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(OpeningLog.class);
+public final class LogLoader implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(LogLoader.class);
 
     private final ConsensusConfig config;
     private final ThreadTracker threads = new ThreadTracker();
@@ -43,7 +43,7 @@ public final class OpeningLog implements AutoCloseable {
     /** @param configurations the configuration entries that were found in the log */
     record Opened(SegmentedLog log, List<LogEntry> configurations) {}
 
-    private OpeningLog(ConsensusConfig config, @Nullable LogFiles files) {
+    private LogLoader(ConsensusConfig config, @Nullable LogFiles files) {
         this.config = config;
         CompletableFuture<Opened> opening = new CompletableFuture<>();
         this.result = opening;
@@ -57,13 +57,13 @@ public final class OpeningLog implements AutoCloseable {
     }
 
     /** Begins to read the log of a directory. If that is missing it is made when the member starts. */
-    static OpeningLog begin(ConsensusConfig config) {
-        return new OpeningLog(config, null);
+    public static LogLoader start(ConsensusConfig config) {
+        return new LogLoader(config, null);
     }
 
     /** Begins to read a log on a given file system. */
-    static OpeningLog begin(ConsensusConfig config, LogFiles files) {
-        return new OpeningLog(config, files);
+    static LogLoader start(ConsensusConfig config, LogFiles files) {
+        return new LogLoader(config, files);
     }
 
     /** Whose log it is. */
@@ -110,7 +110,7 @@ public final class OpeningLog implements AutoCloseable {
         return new Opened(log, configurations);
     }
 
-    /** See {@link dev.nightjar.consensus.LogReading#end}. */
+    /** See {@link LogLoader#end}. */
     public long end() throws IOException {
         return Math.max(lastIndex(), SnapshotFiles.newest(config.snapshotDirectory()));
     }
