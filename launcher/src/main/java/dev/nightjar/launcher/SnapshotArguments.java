@@ -8,7 +8,7 @@ import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.InitialCluster;
 import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.node.RestoredMember;
+import dev.nightjar.server.node.MemberInitializer;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
@@ -77,7 +77,7 @@ record SnapshotArguments(CommandWords line) {
     }
 
     /** The member that is to be made. */
-    RestoredMember member() throws ConfigException {
+    MemberInitializer member() throws ConfigException {
         Map<String, String> asked = new HashMap<>(line.flags());
         asked.keySet().retainAll(OF_MEMBER);
         ServerConfig config = ServerConfig.of(asked);
@@ -86,7 +86,7 @@ record SnapshotArguments(CommandWords line) {
         cluster.checkMember(name, config.peer().advertiseUrls(), InitialCluster.HostResolver.SYSTEM);
         Bootstrap bootstrap = Bootstrap.forNewCluster(cluster, name);
         String log = line.value("wal-dir", "");
-        return new RestoredMember(
+        return new MemberInitializer(
                 dataDirectory(), log.isEmpty() ? null : Path.of(log), bootstrap.identity(), bootstrap.members());
     }
 }

@@ -12,7 +12,7 @@ import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.Version;
-import dev.nightjar.server.node.RestoredMember;
+import dev.nightjar.server.node.MemberInitializer;
 import dev.nightjar.server.node.UnusableFilesException;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -115,13 +115,13 @@ final class SnapshotCommand {
     }
 
     private void restore(SnapshotArguments arguments) throws IOException, ConfigException, UnusableFilesException {
-        RestoredMember member = arguments.member();
+        MemberInitializer member = arguments.member();
         long raiseBy = arguments.raiseBy();
         try (Arena memory = Arena.ofConfined()) {
             MemorySegment file = map(arguments.file(), memory);
             MemorySegment database = arguments.line().has("skip-hash-check") ? file : SnapshotFile.checked(file);
-            RestoredMember.Restored restored =
-                    member.make(StoreRestore.from(Database.open(database), Version.ETCD), raiseBy);
+            MemberInitializer.Restored restored =
+                    member.restore(StoreRestore.from(Database.open(database), Version.ETCD), raiseBy);
             out.println("restored " + restored.keys() + " keys at revision " + restored.revision() + " into "
                     + arguments.dataDirectory());
         }

@@ -9,9 +9,9 @@ import dev.nightjar.core.watch.WatchLimits;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.node.AutoCompactionSettings;
-import dev.nightjar.server.node.CompactionPace;
+import dev.nightjar.server.node.CompactionSettings;
 import dev.nightjar.server.node.NodeSettings;
+import java.time.Duration;
 
 /** What a member has to know of the configuration. */
 final class MemberSettings {
@@ -50,16 +50,14 @@ final class MemberSettings {
                 config.raft().snapshotCount(),
                 watch,
                 config.storage().fsync(),
-                compaction(config.storage().compaction()));
+                compaction(config.storage().compaction(), config.maxThrottleDelay()));
     }
 
-    private static NodeSettings.Compaction compaction(ServerConfig.Compaction asked) {
-        AutoCompactionSettings.Mode mode = switch (asked.mode()) {
-            case PERIODIC -> AutoCompactionSettings.Mode.PERIODIC;
-            case REVISION -> AutoCompactionSettings.Mode.REVISION;
+    private static CompactionSettings compaction(ServerConfig.Compaction asked, Duration maxThrottleDelay) {
+        CompactionSettings.Mode mode = switch (asked.mode()) {
+            case PERIODIC -> CompactionSettings.Mode.PERIODIC;
+            case REVISION -> CompactionSettings.Mode.REVISION;
         };
-        return new NodeSettings.Compaction(
-                new AutoCompactionSettings(mode, asked.retention()),
-                CompactionPace.of(asked.batchLimit(), asked.pause()));
+        return new CompactionSettings(mode, asked.retention(), asked.batchLimit(), asked.pause(), maxThrottleDelay);
     }
 }

@@ -8,9 +8,8 @@ import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.bootstrap.BootstrapException;
 import dev.nightjar.server.bootstrap.FirstStart;
 import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.node.ForcedMember;
-import dev.nightjar.server.node.FoundingMember;
 import dev.nightjar.server.node.Identity;
+import dev.nightjar.server.node.MemberInitializer;
 import dev.nightjar.server.node.UnusableFilesException;
 
 /** What comes before a member takes part for the first time, or goes on without the others. Stateless. */
@@ -23,10 +22,11 @@ final class NewMember {
         try {
             Bootstrap bootstrap = FirstStart.learn(config);
             if (bootstrap.voters().size() > 1) {
-                FoundingMember.make(member.dataDir(), member.walDir(), bootstrap.identity(), bootstrap.members());
+                new MemberInitializer(member.dataDir(), member.walDir(), bootstrap.identity(), bootstrap.members())
+                        .bootstrap();
             }
             if (config.cluster().forceNew() && Identity.isIn(member.dataDir())) {
-                ForcedMember.make(member.dataDir(), member.walDir());
+                MemberInitializer.forceNewCluster(member.dataDir(), member.walDir());
             }
             return bootstrap;
         } catch (BootstrapException | UnusableFilesException e) {

@@ -22,7 +22,7 @@ import dev.nightjar.server.node.MemberDisk;
 import dev.nightjar.server.node.MemberLostException;
 import dev.nightjar.server.node.MemberRemovedException;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.NodeObservers;
+import dev.nightjar.server.node.Node.NodeObservers;
 import dev.nightjar.server.node.NodeSettings;
 import dev.nightjar.server.node.UnusableFilesException;
 import dev.nightjar.server.peer.PeerConnections;

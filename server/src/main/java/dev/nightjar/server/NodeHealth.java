@@ -10,7 +10,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.server.http.HealthSource;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.StorageFault;
+import dev.nightjar.server.node.Watchdog.StorageFault;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;

@@ -8,7 +8,7 @@ import dev.nightjar.core.apply.OperationCounts;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.StorageFault;
+import dev.nightjar.server.node.Watchdog.StorageFault;
 
 /** Shows a node's figures: each is read where it lives when somebody asks. Stateless. */
 final class NodeMetrics {

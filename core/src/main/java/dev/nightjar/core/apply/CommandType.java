@@ -34,7 +34,7 @@ public enum CommandType {
     DOWNGRADE(13, "DowngradeInfoSet"),
     /** Body: {@link MemberChange}. */
     MEMBER_CHANGE(14, "ConfChange"),
-    /** Body: the text of a {@link dev.nightjar.core.cluster.MinorVersion} that all members have. */
+    /** Body: the text of a {@link dev.nightjar.core.cluster.ClusterVersion.MinorVersion} that all members have. */
     CLUSTER_VERSION(15, "ClusterVersionSet");
 
     private final int number;

@@ -8,7 +8,7 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.cluster.ClusterVersion;
-import dev.nightjar.core.cluster.MinorVersion;
+import dev.nightjar.core.cluster.ClusterVersion.MinorVersion;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.peer.PeerQueries.Topic;
 import java.nio.ByteBuffer;
@@ -21,9 +21,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sees to it that the cluster's version suits all members. The leader asks them for theirs: when the last one has a newer
- * one it raises the cluster's, and when all are back at the target of a downgrade it ends that. A member that is too old
- * for the cluster ends, as it would not understand the others.
+ * Sees to it that the cluster's version suits all members. The leader asks them for theirs: when the last one has a
+ * newer one it raises the cluster's, and when all are back at the target of a downgrade it ends that. A member that is
+ * too old for the cluster ends, as it would not understand the others.
  *
  * <p>Called by one thread again and again.
  */

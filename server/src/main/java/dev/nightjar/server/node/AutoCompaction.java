@@ -4,141 +4,184 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.Result;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Locale;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.spi.LoggingEventBuilder;
 
-/** Compacts by itself, on the leader, in one of two ways. Owned by the ticker. */
-abstract sealed class AutoCompaction permits PeriodicCompaction, RevisionCompaction {
-
-    /**
-     * What it has to do with.
-     *
-     * @param ticker where it runs
-     * @param nanoTime a clock that only goes forward
-     * @param revision the newest revision
-     * @param leads whether this member is the leader
-     * @param compactor carries a compaction out
-     */
-    record Surroundings(
-            ScheduledExecutorService ticker,
-            LongSupplier nanoTime,
-            LongSupplier revision,
-            BooleanSupplier leads,
-            Compactor compactor) {}
-
-    /** Puts a compaction through the log. */
-    @FunctionalInterface
-    interface Compactor {
-        /** @param done is given the outcome on the ticker, null for success */
-        void compact(long revision, Consumer<@Nullable ApiError> done);
-    }
-
+/**
+ * Proposes compactions on the leader according to {@code --auto-compaction-mode}, like etcd's {@code v3compactor}.
+ * Confined to the ticker thread.
+ */
+public final class AutoCompaction {
     private static final Logger LOG = LoggerFactory.getLogger(AutoCompaction.class);
 
-    private final String name;
-    private final Surroundings surroundings;
-    private final long waitNanos;
+    private final CompactionSettings settings;
+    private final ScheduledExecutorService ticker;
+    private final LongSupplier nanoTime;
+    private final LongSupplier currentRevision;
+    private final BooleanSupplier isLeader;
+    private final Consumer<PendingWrite> proposer;
+    private final String modeName;
+    private final Policy policy;
+    private long lastCompactedRevision;
+    private long lastCompactedNanos;
 
-    /**
-     * @param name the mode's, for the log
-     * @param waitNanos time between two looks
-     */
-    AutoCompaction(String name, Surroundings surroundings, long waitNanos) {
-        this.name = name;
-        this.surroundings = surroundings;
-        this.waitNanos = waitNanos;
+    public AutoCompaction(
+            CompactionSettings settings,
+            ScheduledExecutorService ticker,
+            LongSupplier nanoTime,
+            LongSupplier currentRevision,
+            BooleanSupplier isLeader,
+            Consumer<PendingWrite> proposer) {
+        this.settings = settings;
+        this.ticker = ticker;
+        this.nanoTime = nanoTime;
+        this.currentRevision = currentRevision;
+        this.isLeader = isLeader;
+        this.proposer = proposer;
+        this.modeName = settings.mode().name().toLowerCase(Locale.ROOT);
+        this.policy = switch (settings.mode()) {
+            case PERIODIC -> new PeriodicPolicy(settings.retention());
+            case REVISION -> new RevisionPolicy();
+        };
+        this.lastCompactedNanos = nanoTime.getAsLong();
     }
 
-    /** What these settings ask for, null if nothing. */
-    static @Nullable AutoCompaction of(AutoCompactionSettings settings, Surroundings surroundings) {
-        if (settings.retention() == 0) {
-            return null;
+    /** Starts the periodic check, unless the retention is 0. May be called from any thread. */
+    public void start() {
+        if (settings.retention() != 0) {
+            ticker.execute(this::scheduleCheck);
         }
+    }
+
+    private void scheduleCheck() {
+        policy.sample();
+        try {
+            var _ = ticker.schedule(this::check, policy.checkIntervalNanos(), TimeUnit.NANOSECONDS);
+        } catch (RejectedExecutionException e) {
+            LOG.debug("auto compaction ends because the member is stopping");
+        }
+    }
+
+    private void check() {
+        long revision = isLeader.getAsBoolean() ? policy.dueRevision() : 0;
+        if (revision == 0) {
+            scheduleCheck();
+            return;
+        }
+        long startNanos = nanoTime.getAsLong();
+        withFields(LOG.atInfo(), revision).log("starting auto {} compaction", modeName);
+        byte[] request =
+                CompactionRequest.newBuilder().setRevision(revision).build().toByteArray();
+        proposer.accept(PendingWrite.of(CommandType.COMPACTION, request, ticker, result -> {
+            onResult(revision, result, startNanos);
+            scheduleCheck();
+        }));
+    }
+
+    private void onResult(long revision, Result result, long startNanos) {
+        if (result instanceof Result.Failed(ApiError error) && error != ApiError.COMPACTED) {
+            withFields(LOG.atWarn(), revision)
+                    .addKeyValue("retry-interval", Duration.ofNanos(policy.checkIntervalNanos()))
+                    .addKeyValue("error", error.text())
+                    .log("failed auto {} compaction", modeName);
+            return;
+        }
+        lastCompactedRevision = revision;
+        lastCompactedNanos = nanoTime.getAsLong();
+        withFields(LOG.atInfo(), revision)
+                .addKeyValue("took", Duration.ofNanos(lastCompactedNanos - startNanos))
+                .log("completed auto {} compaction", modeName);
+    }
+
+    private LoggingEventBuilder withFields(LoggingEventBuilder event, long revision) {
+        LoggingEventBuilder withRevision = event.addKeyValue("revision", revision);
         return switch (settings.mode()) {
-            case PERIODIC -> new PeriodicCompaction(surroundings, settings.retention());
-            case REVISION -> new RevisionCompaction(surroundings, settings.retention());
+            case PERIODIC -> withRevision.addKeyValue("compact-period", Duration.ofNanos(settings.retention()));
+            case REVISION -> withRevision.addKeyValue("revision-compaction-retention", settings.retention());
         };
     }
 
-    final void start() {
-        surroundings.ticker().execute(this::begin);
+    private interface Policy {
+        long checkIntervalNanos();
+
+        /** Called at the start of each check interval, on followers too, so that a new leader can continue at once. */
+        default void sample() {}
+
+        /** Returns the revision to compact to now, or 0 for none. */
+        long dueRevision();
     }
 
-    private void begin() {
-        noteRevision(surroundings.revision().getAsLong());
-        sleep();
-    }
+    /**
+     * Compacts to the revision that was current one retention period ago: first after a full period, then once per
+     * period or hour, whichever is shorter. The revision is sampled ten times per compaction interval.
+     */
+    private final class PeriodicPolicy implements Policy {
+        private static final long MAX_INTERVAL_NANOS = TimeUnit.HOURS.toNanos(1);
+        private static final long SAMPLES_PER_INTERVAL = 10;
 
-    @SuppressWarnings("FutureReturnValueIgnored") // ends with the ticker
-    private void sleep() {
-        try {
-            surroundings.ticker().schedule(this::wake, waitNanos, TimeUnit.NANOSECONDS);
-        } catch (RejectedExecutionException e) {
-            // The member ends, and this with it.
-            return;
+        /** Keeps a tiny retention from saturating the ticker. */
+        private static final long MIN_SAMPLE_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+
+        private final long retentionNanos;
+        private final long intervalNanos;
+        private final ArrayDeque<Long> samples = new ArrayDeque<>();
+        private boolean first = true;
+
+        PeriodicPolicy(long retentionNanos) {
+            this.retentionNanos = retentionNanos;
+            this.intervalNanos = Math.min(retentionNanos, MAX_INTERVAL_NANOS);
+        }
+
+        @Override
+        public long checkIntervalNanos() {
+            return Math.max(MIN_SAMPLE_NANOS, intervalNanos / SAMPLES_PER_INTERVAL);
+        }
+
+        @Override
+        public void sample() {
+            samples.addLast(currentRevision.getAsLong());
+            if (samples.size() > retentionNanos / checkIntervalNanos() + 1) {
+                samples.removeFirst();
+            }
+        }
+
+        @Override
+        public long dueRevision() {
+            long revision = samples.getFirst();
+            long waitNanos = first ? retentionNanos : intervalNanos;
+            if (nanoTime.getAsLong() - lastCompactedNanos < waitNanos || revision == lastCompactedRevision) {
+                return 0;
+            }
+            first = false;
+            return revision;
         }
     }
 
-    private void wake() {
-        long revision = surroundings.leads().getAsBoolean() ? due(nanoTime()) : 0;
-        if (revision == 0) {
-            begin();
-            return;
+    /** Compacts every five minutes, keeping a fixed number of revisions. */
+    private final class RevisionPolicy implements Policy {
+        @Override
+        public long checkIntervalNanos() {
+            return TimeUnit.MINUTES.toNanos(5);
         }
-        long startNanos = nanoTime();
-        line(LOG.atInfo(), revision).log("starting auto {} compaction", name);
-        surroundings.compactor().compact(revision, error -> {
-            ended(revision, error == ApiError.COMPACTED ? null : error, startNanos);
-            begin();
-        });
-    }
 
-    private void ended(long revision, @Nullable ApiError error, long startNanos) {
-        if (error == null) {
-            long nowNanos = nanoTime();
-            completed(revision, nowNanos);
-            line(LOG.atInfo(), revision)
-                    .addKeyValue("took", Duration.ofNanos(nowNanos - startNanos))
-                    .log("completed auto {} compaction", name);
-        } else {
-            line(LOG.atWarn(), revision)
-                    .addKeyValue("retry-interval", Duration.ofNanos(waitNanos))
-                    .addKeyValue("error", error.text())
-                    .log("failed auto {} compaction", name);
+        @Override
+        public long dueRevision() {
+            long revision = currentRevision.getAsLong() - settings.retention();
+            return revision <= 0 || revision == lastCompactedRevision ? 0 : revision;
         }
     }
-
-    private LoggingEventBuilder line(LoggingEventBuilder line, long revision) {
-        return addRetention(line.addKeyValue("revision", revision));
-    }
-
-    final long nanoTime() {
-        return surroundings.nanoTime().getAsLong();
-    }
-
-    final long currentRevision() {
-        return surroundings.revision().getAsLong();
-    }
-
-    /** A turn begins at this revision. */
-    abstract void noteRevision(long revision);
-
-    /** The revision to compact to now, 0 for none. */
-    abstract long due(long nowNanos);
-
-    /** History up to here is compacted. */
-    abstract void completed(long revision, long nowNanos);
-
-    /** Says in a line of the log what is to be kept. */
-    abstract LoggingEventBuilder addRetention(LoggingEventBuilder line);
 }

@@ -6,6 +6,7 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.storage.OwnerOnlyFiles;
+import dev.nightjar.server.node.Ownership.OwnerFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -37,7 +38,7 @@ import org.slf4j.LoggerFactory;
  *   format   the version of this layout, and whose files these are
  *   owner    ties log, store and snapshots to this directory, see {@link Ownership}
  *   peers    what this member knows of its own and its peers' runs, see {@link PeerLedger}
- *   founding there while the files of a new member are made, see {@link FoundingMember}
+ *   founding there while the files of a new member are made, see {@link MemberInitializer}
  * </pre>
  *
  * <p>A directory that holds anything else is not touched. Used by the thread that starts or stops the server.

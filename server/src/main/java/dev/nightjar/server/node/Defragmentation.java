@@ -74,7 +74,7 @@ final class Defragmentation {
                 .log("defragmenting");
         if (events.leadership().leader() == null) {
             // No entry gets into the log, and no snapshot is made: the newest file stays as it is, as does the log.
-            maintenance.packAll(problem -> end(problem, done));
+            maintenance.mergeAll(problem -> end(problem, done));
             return;
         }
         CompletableFuture<Void> sealed = events.sealAtNextEntry();
@@ -95,7 +95,7 @@ final class Defragmentation {
     }
 
     private void pack(Consumer<@Nullable Exception> done) {
-        maintenance.packAll(problem -> snapshot().whenComplete((index, failure) -> {
+        maintenance.mergeAll(problem -> snapshot().whenComplete((index, failure) -> {
             if (failure != null) {
                 LOG.atWarn()
                         .addKeyValue("error", failure.toString())

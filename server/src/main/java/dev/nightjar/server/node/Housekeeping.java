@@ -4,18 +4,12 @@
  */
 package dev.nightjar.server.node;
 
-import dev.nightjar.api.etcdserverpb.CompactionRequest;
-import dev.nightjar.core.ApiError;
-import dev.nightjar.core.apply.CommandType;
-import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.CorruptStoreException;
 import io.netty.channel.EventLoop;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -61,12 +55,12 @@ final class Housekeeping {
         FreshSnapshot snapshot = parts.freshSnapshot();
         new FullDisk(
                         parts.files.reserve(),
-                        parts.maintenance::isPacking,
+                        parts.maintenance::isMerging,
                         store::sizeBytes,
                         snapshot::take,
                         parts.consensus::snapshot)
                 .start(parts.threads.maintenance());
-        new SnapshotRenewal(parts.maintenance::isPacking, store::sizeBytes, snapshot::take)
+        new SnapshotRenewal(parts.maintenance::isMerging, store::sizeBytes, snapshot::take)
                 .start(parts.threads.maintenance());
 
         watchDisk();
@@ -89,17 +83,14 @@ final class Housekeeping {
                 parts.events.stopped()::complete);
         parts.threads.every(MEMBERS_CHECK_MILLIS, follower::look);
         loops.forEach(parts.watchLoops::open);
-        AutoCompaction automatic = AutoCompaction.of(
-                parts.settings.compaction().automatic(),
-                new AutoCompaction.Surroundings(
+        new AutoCompaction(
+                        parts.settings.compaction(),
                         parts.threads.ticker(),
                         System::nanoTime,
                         store::publishedRevision,
                         () -> parts.events.leadership().leading(),
-                        this::compact));
-        if (automatic != null) {
-            automatic.start();
-        }
+                        parts.batcher::submit)
+                .start();
     }
 
     /** Stops only this member: the CORRUPT alarm would block writes on the healthy members too. */
@@ -144,16 +135,5 @@ final class Housekeeping {
             proposals.close();
             entries.close();
         });
-    }
-
-    /** Puts a compaction of this member's own through the log; calls back on the ticker. */
-    private void compact(long revision, Consumer<@Nullable ApiError> done) {
-        byte[] request =
-                CompactionRequest.newBuilder().setRevision(revision).build().toByteArray();
-        parts.batcher.submit(PendingWrite.of(
-                CommandType.COMPACTION,
-                request,
-                parts.threads.ticker(),
-                result -> done.accept(result instanceof Result.Failed failed ? failed.error() : null)));
     }
 }

@@ -8,23 +8,30 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.ConsensusStatus;
+import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.jraft.LogLoader;
 import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.Applier.ApplyObserver;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.OperationCounts;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.auth.LoginObserver;
 import dev.nightjar.core.cluster.AlarmRegistry;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchSurvey;
 import dev.nightjar.core.watch.WatchableStore;
+import dev.nightjar.server.node.RenewalRouter.Renewals;
+import dev.nightjar.server.node.StoreMaintenance.PhysicalCompaction;
+import dev.nightjar.server.node.Watchdog.StorageFault;
 import dev.nightjar.server.peer.Handshake;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.peer.PeerQueries;
@@ -209,7 +216,7 @@ public final class Node implements AutoCloseable {
      * many wait.
      */
     public @Nullable PhysicalCompaction waitForCompaction(Executor loop) {
-        return parts.maintenance.waitForCompaction(loop);
+        return parts.maintenance.newCompactionWaiter(loop);
     }
 
     /**
@@ -421,7 +428,7 @@ public final class Node implements AutoCloseable {
 
     /** Whoever waits for history to be gone is told that the member stops; what is under way goes on. */
     public void stopWaiting() {
-        parts.maintenance.stopWaiting();
+        parts.maintenance.failCompactionWaiters();
     }
 
     /** Lets another member lead, if there is one, before this one stops; waits for that. */
@@ -446,5 +453,25 @@ public final class Node implements AutoCloseable {
         parts.router.close();
         parts.threads.close();
         parts.files.close();
+    }
+
+    /**
+     * Who is told of a node's work.
+     *
+     * @param log of writes and syncs of the log
+     * @param watch of streams, watchers and events
+     * @param maintenance of the store's own work
+     * @param apply of commands that were carried out
+     * @param logins of users who log in, and of those who can no longer
+     */
+    public record NodeObservers(
+            LogObserver log,
+            WatchObserver watch,
+            MaintenanceObserver maintenance,
+            ApplyObserver apply,
+            LoginObserver logins) {
+        /** Nobody. */
+        public static final NodeObservers NONE = new NodeObservers(
+                LogObserver.NONE, WatchObserver.NONE, MaintenanceObserver.NONE, ApplyObserver.NONE, LoginObserver.NONE);
     }
 }

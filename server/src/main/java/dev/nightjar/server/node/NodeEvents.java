@@ -87,7 +87,7 @@ final class NodeEvents implements NodeStateMachine.Listener {
         }
         if (store.compactedRevision() != compactedRevision) {
             compactedRevision = store.compactedRevision();
-            maintenance.compactionAsked();
+            maintenance.scheduleCompaction();
         }
     }
 

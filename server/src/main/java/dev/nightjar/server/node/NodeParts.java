@@ -12,6 +12,7 @@ import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.watch.WatchableStore;
+import dev.nightjar.server.node.Node.NodeObservers;
 import dev.nightjar.server.peer.EngineTransport;
 import dev.nightjar.server.peer.PeerLane;
 import dev.nightjar.server.peer.PeerNetwork;
@@ -67,7 +68,7 @@ final class NodeParts {
         this.maintenance = new StoreMaintenance(
                 store,
                 threads.maintenance(),
-                settings.compaction().pace(),
+                settings.compaction(),
                 stopped::complete,
                 files.reserve()::lend,
                 System::nanoTime,

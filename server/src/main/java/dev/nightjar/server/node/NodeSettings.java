@@ -13,19 +13,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a node is told at its start.
+ * The configuration of a {@link Node}.
  *
- * @param dataDirectory its files
- * @param logDirectory where those of the log are instead; null if they are with the others
- * @param identity who it is if the directory is new
- * @param self what other members and clients are to know of it; the id is filled in
- * @param voters the members of a new cluster
- * @param timing the pace of the log
- * @param quotaBytes size of the store beyond which writes are refused
- * @param snapshotCount log entries between snapshots
- * @param watchLimits of the watch engine
- * @param fsync whether entries are on disk before they count
- * @param compaction when history is given up, and how
+ * @param logDirectory {@code --wal-dir}, or null for the default
+ * @param identity the IDs to use if the data directory is new
+ * @param self the member's name and URLs; the ID is ignored
+ * @param voters the initial voters of a new cluster
+ * @param quotaBytes the store size at which writes are rejected
+ * @param snapshotCount the log entries between Raft snapshots
+ * @param fsync whether log entries are synced before they are acknowledged
  */
 public record NodeSettings(
         Path dataDirectory,
@@ -38,25 +34,14 @@ public record NodeSettings(
         long snapshotCount,
         WatchLimits watchLimits,
         boolean fsync,
-        Compaction compaction) {
+        CompactionSettings compaction) {
 
-    /**
-     * @param heartbeat how often a leader is heard of
-     * @param election when a follower gives it up
-     */
+    /** The Raft heartbeat interval and election timeout. */
     public record Timing(Duration heartbeat, Duration election) {}
 
-    /**
-     * @param automatic whether the member does it by itself
-     * @param pace how hard it works at it
-     */
-    public record Compaction(AutoCompactionSettings automatic, CompactionPace pace) {
-        public static final Compaction DEFAULT = new Compaction(AutoCompactionSettings.OFF, CompactionPace.DEFAULT);
-    }
-
-    /** How long a request may wait for the log. */
+    /** Returns how long a request may wait for Raft: as in etcd, five seconds plus two election timeouts. */
     Duration requestTimeout() {
-        // Not multipliedBy: it asks BigDecimal, which takes 30 ms when it is first used.
+        // Duration.multipliedBy would initialize BigDecimal, which adds 30 ms to the startup.
         return Duration.ofSeconds(5).plus(timing.election()).plus(timing.election());
     }
 }

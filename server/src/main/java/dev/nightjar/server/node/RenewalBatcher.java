@@ -6,6 +6,7 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Result;
+import dev.nightjar.server.node.RenewalRouter.Renewals;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,7 +16,9 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Sends lease renewals in batches, one at a time: those that arrive meanwhile form the next. Owned by an event loop. */
+/**
+ * Sends lease renewals in batches, one at a time: those that arrive meanwhile form the next. Owned by an event loop.
+ */
 final class RenewalBatcher implements Renewals {
     /** Leases of one batch: other writes do not notice what it takes to apply them. */
     static final int MAX_LEASES = 1000;
@@ -31,7 +34,9 @@ final class RenewalBatcher implements Renewals {
 
     private record Renewal(long lease, Callback callback) {}
 
-    /** @param sender sends lease ids; calls back on the event loop with {@link Result.Renewed} or {@link Result.Failed} */
+    /**
+     * @param sender sends lease ids; calls back on the event loop with {@link Result.Renewed} or {@link Result.Failed}
+     */
     RenewalBatcher(BiConsumer<long[], Consumer<Result>> sender, Executor loop) {
         this.sender = sender;
         this.loop = loop;

@@ -21,6 +21,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Gets lease renewals into the log by one of two routes, so that no single slow member holds them up. Thread-safe.
@@ -35,7 +36,7 @@ import java.util.function.Supplier;
  *
  * A peer's request is a list of lease ids and the response a list of their TTLs, 8 bytes each.
  */
-final class RenewalRouter {
+public final class RenewalRouter {
     private final Lessor lessor;
     private final Supplier<ConsensusStatus> status;
     private final LeaderProposals proposals;
@@ -136,5 +137,23 @@ final class RenewalRouter {
         long[] numbers = new long[in.remaining() / Long.BYTES];
         in.asLongBuffer().get(numbers);
         return numbers;
+    }
+
+    /** Records lease renewals in the log. Used on one event loop. */
+    @FunctionalInterface
+    public interface Renewals {
+
+        /** Calls back on the event loop when the renewal has been applied or has failed. */
+        void renew(long lease, Callback callback);
+
+        /** Receives the outcome of one renewal. */
+        @FunctionalInterface
+        interface Callback {
+            /**
+             * @param ttlSeconds the lease's TTL; 0 if it did not exist, or if there is an error
+             * @param error null on success
+             */
+            void done(long ttlSeconds, @Nullable ApiError error);
+        }
     }
 }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.server.node.Ownership.OwnerFile;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
@@ -115,7 +116,9 @@ public final class StoppedMember implements AutoCloseable {
         return root.resolve(DataDirectory.STORE);
     }
 
-    /** The directory of the consensus log: the given one, else the default if it holds a log, else the last one used. */
+    /**
+     * The directory of the consensus log: the given one, else the default if it holds a log, else the last one used.
+     */
     public Path wal() throws IOException {
         if (logDirectory != null) {
             return logDirectory;

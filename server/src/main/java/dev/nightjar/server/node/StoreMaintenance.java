@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.common.Throttle;
+import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.KvHash;
 import dev.nightjar.core.mvcc.MvccStore;
 import java.io.IOException;
@@ -14,6 +16,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
@@ -22,144 +25,164 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The store's work in the background: syncs every few seconds, compaction in small steps, and the return of the disk
- * space that it freed. Owned by its own thread.
+ * Runs the store's background work in slices: periodic syncs, index compaction, the segment merges that reclaim the
+ * compacted space, and index snapshots.
+ *
+ * <p>Slices of a compaction or merge are at least {@code --compaction-sleep-interval} apart, and a {@link Throttle}
+ * extends that delay while clients write. State is confined to the maintenance thread; unless noted, methods may be
+ * called from any thread.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // the tasks report their failures themselves
-final class StoreMaintenance {
-    /** Bounds what the log has to be replayed for after a power loss. */
-    private static final long SYNC_SECONDS = 5;
-
-    /** How often to look whether a new image of the index is due: what comes behind the last one delays a start. */
-    private static final long IMAGE_SECONDS = 1;
-
-    /**
-     * Rest after an image, in terms of the time it took: compaction and packing, which wait for images, are to have
-     * their turn.
-     */
-    private static final int IMAGE_REST = 5;
-
-    /** Rest after an image that could not be written. */
-    private static final long FAILED_IMAGE_REST_NANOS = TimeUnit.SECONDS.toNanos(10);
-
-    /** Pause between pieces of an image, so that writes come first. */
-    private static final long IMAGE_PAUSE_MILLIS = 1;
-
-    /** A long read holds up a compaction, or a full disk packing: how soon to look whether that has ended. */
-    private static final long BLOCKED_PAUSE_MILLIS = 1000;
-
-    /** Clients that ask for disk space at a time; all get it from the same work. */
-    static final int MOST_PACKERS = 100;
-
+public final class StoreMaintenance {
     private static final Logger LOG = LoggerFactory.getLogger(StoreMaintenance.class);
 
+    /** Bounds how much of the Raft log is replayed after a power loss. */
+    private static final long SYNC_INTERVAL_SECONDS = 5;
+
+    /** The retry delay for a compaction blocked by a long read, and for a merge that found the disk full. */
+    private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private static final int THROTTLE_DELAY_FACTOR = 12;
+
+    /** The throttle is bypassed above this much garbage, so that the disk does not fill faster than it is reclaimed. */
+    static final long MAX_THROTTLED_GARBAGE_BYTES = 1L << 30;
+
+    /** The throttle is also bypassed once compactions and merges have run for this long without becoming idle. */
+    static final long MAX_THROTTLED_NANOS = TimeUnit.SECONDS.toNanos(15);
+
+    /** An index snapshot blocks compactions and merges, so the next one waits this many times its duration. */
+    private static final int INDEX_SNAPSHOT_BACKOFF_FACTOR = 5;
+
+    private static final long INDEX_SNAPSHOT_RETRY_NANOS = TimeUnit.SECONDS.toNanos(10);
+    private static final long INDEX_SNAPSHOT_SLICE_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+
+    static final int MAX_COMPACTION_WAITERS = 1000;
+    static final int MAX_MERGE_WAITERS = 100;
+
     private final MvccStore store;
-    private final ScheduledExecutorService thread;
-    private final CompactionPace pace;
-    private final Consumer<Throwable> failure;
-    private final Predicate<Exception> lending;
+    private final ScheduledExecutorService executor;
+    private final CompactionSettings settings;
+    private final Consumer<Throwable> onFatalError;
+    private final Predicate<Exception> borrowSpace;
     private final LongSupplier nanoTime;
     private final MaintenanceObserver observer;
-    private final CompactionWaiters waiters;
-    private final List<Consumer<@Nullable Exception>> packers = new ArrayList<>();
-    private boolean compacting;
-    private boolean blocked;
-    private boolean packing;
-    /** When the compaction began that came after a time without compaction and packing. */
+    private final Throttle throttle;
+
+    /** Includes waiters whose compaction is not committed yet. */
+    private final AtomicInteger reservedWaiters = new AtomicInteger();
+
+    private final List<PhysicalCompaction> compactionWaiters = new ArrayList<>();
+    private final List<Consumer<@Nullable Exception>> mergeWaiters = new ArrayList<>();
+
+    private CompactionState compactionState = CompactionState.IDLE;
+    private long compactionStartNanos;
+    private long reportedRevision;
+    private boolean merging;
     private long busySinceNanos;
-
-    private long compactionBegunNanos;
-
-    private boolean imaging;
-    private long imageBegunNanos;
-    private long imageRestEndNanos;
+    private boolean savingIndex;
+    private long indexSnapshotStartNanos;
+    private long nextIndexSnapshotNanos;
+    private boolean rejectingWaiters;
     private boolean closed;
-    private long toldRevision;
+
+    private enum CompactionState {
+        IDLE,
+        RUNNING,
+        /** A long read pins history below the compacted revision. */
+        BLOCKED
+    }
 
     /**
-     * @param failure is told when the store cannot go on
-     * @param lending is asked when disk space could not be given back: true if there is room for another try
-     * @param nanoTime tells how long a piece of work took
-     * @param observer is told that
+     * @param onFatalError receives a failure after which the store is unusable
+     * @param borrowSpace receives the failure of a merge and returns whether it has freed disk space for a retry
      */
-    StoreMaintenance(
+    public StoreMaintenance(
             MvccStore store,
-            ScheduledExecutorService thread,
-            CompactionPace pace,
-            Consumer<Throwable> failure,
-            Predicate<Exception> lending,
+            ScheduledExecutorService executor,
+            CompactionSettings settings,
+            Consumer<Throwable> onFatalError,
+            Predicate<Exception> borrowSpace,
             LongSupplier nanoTime,
             MaintenanceObserver observer) {
         this.store = store;
-        this.thread = thread;
-        this.pace = pace;
-        this.failure = failure;
-        this.lending = lending;
+        this.executor = executor;
+        this.settings = settings;
+        this.onFatalError = onFatalError;
+        this.borrowSpace = borrowSpace;
         this.nanoTime = nanoTime;
         this.observer = observer;
-        this.imageRestEndNanos = nanoTime.getAsLong();
-        this.busySinceNanos = imageRestEndNanos;
-        this.toldRevision = store.compaction().forgottenRevision();
-        this.waiters = new CompactionWaiters(thread, () -> store.compaction().forgottenRevision(), this::tellWaiters);
+        this.throttle = new Throttle(THROTTLE_DELAY_FACTOR, settings.maxThrottleDelay());
+        this.nextIndexSnapshotNanos = nanoTime.getAsLong();
+        this.busySinceNanos = nextIndexSnapshotNanos;
+        this.reportedRevision = finishedRevision();
     }
 
-    void start() {
-        thread.scheduleWithFixedDelay(this::sync, SYNC_SECONDS, SYNC_SECONDS, TimeUnit.SECONDS);
-        thread.scheduleWithFixedDelay(this::lookForImage, IMAGE_SECONDS, IMAGE_SECONDS, TimeUnit.SECONDS);
-        thread.execute(this::compact);
+    /** Schedules the periodic work and resumes a compaction that a restart interrupted. */
+    public void start() {
+        var _ = executor.scheduleWithFixedDelay(
+                this::sync, SYNC_INTERVAL_SECONDS, SYNC_INTERVAL_SECONDS, TimeUnit.SECONDS);
+        var _ = executor.scheduleWithFixedDelay(this::saveIndexIfDue, 1, 1, TimeUnit.SECONDS);
+        scheduleCompaction();
     }
 
-    /** There is something to compact; any thread. */
-    void compactionAsked() {
-        thread.execute(this::compact);
+    /** Starts to remove history up to the store's compacted revision, unless that is already in progress. */
+    public void scheduleCompaction() {
+        executor.execute(() -> {
+            if (compactionState == CompactionState.IDLE) {
+                compactionStartNanos = nanoTime.getAsLong();
+                if (!merging) {
+                    busySinceNanos = compactionStartNanos;
+                }
+                compactionState = CompactionState.RUNNING;
+                compactSlice();
+            }
+        });
     }
 
-    /** A place to wait for compactions, null if too many wait; any thread. */
-    @Nullable
-    PhysicalCompaction waitForCompaction(Executor loop) {
-        return waiters.take(loop);
+    /** Reserves a waiter that calls back on the given event loop; returns null if there are too many. */
+    public @Nullable PhysicalCompaction newCompactionWaiter(Executor eventLoop) {
+        if (reservedWaiters.incrementAndGet() > MAX_COMPACTION_WAITERS) {
+            reservedWaiters.decrementAndGet();
+            return null;
+        }
+        return new PhysicalCompaction(eventLoop);
     }
 
     /**
-     * Gives back all disk space that can be had, also where it is little. Any thread.
+     * Merges every sealed segment that holds garbage, however little.
      *
-     * @param done is called on the maintenance thread: with null, or with what went wrong
+     * @param callback receives null or the failure, on the maintenance thread
      */
-    void packAll(Consumer<@Nullable Exception> done) {
-        try {
-            thread.execute(() -> {
-                if (closed || packers.size() == MOST_PACKERS) {
-                    done.accept(new RejectedExecutionException());
-                } else {
-                    packers.add(done);
-                    startPacking();
-                }
-            });
-        } catch (RejectedExecutionException e) {
-            done.accept(e);
+    void mergeAll(Consumer<@Nullable Exception> callback) {
+        boolean accepted = tryExecute(() -> {
+            if (closed || mergeWaiters.size() == MAX_MERGE_WAITERS) {
+                callback.accept(new RejectedExecutionException());
+            } else {
+                mergeWaiters.add(callback);
+                startMerging();
+            }
+        });
+        if (!accepted) {
+            callback.accept(new RejectedExecutionException());
         }
     }
 
-    /** Clients that wait for compactions are told that the member stops, as they would hold up its end. */
-    void stopWaiting() {
-        try {
-            thread.execute(waiters::close);
-        } catch (RejectedExecutionException e) {
-            LOG.debug("maintenance has ended before");
-        }
+    /** Returns whether segments are being merged. Maintenance thread only. */
+    public boolean isMerging() {
+        return merging;
     }
 
-    /** Whoever waits is told that nothing comes any more; before the thread ends. */
-    void close() {
-        try {
-            thread.execute(() -> {
-                closed = true;
-                waiters.close();
-                packed(new RejectedExecutionException());
-            });
-        } catch (RejectedExecutionException e) {
-            LOG.debug("maintenance has ended before");
-        }
+    /** Fails current and future compaction waiters, whose calls would delay a shutdown. Compaction continues. */
+    public void failCompactionWaiters() {
+        tryExecute(this::rejectWaiters);
+    }
+
+    /** Stops the work and fails all waiters. Must be called before the executor is shut down. */
+    public void close() {
+        tryExecute(() -> {
+            closed = true;
+            rejectWaiters();
+            completeMergeWaiters(new RejectedExecutionException());
+        });
     }
 
     private boolean sync() {
@@ -167,189 +190,253 @@ final class StoreMaintenance {
             store.sync();
             return true;
         } catch (IOException | RuntimeException | Error e) {
-            failure.accept(e);
+            onFatalError.accept(e);
             return false;
         }
     }
 
-    private void compact() {
-        if (!compacting) {
-            compactionBegunNanos = nanoTime.getAsLong();
-            if (!packing) {
-                busySinceNanos = compactionBegunNanos;
-            }
-            compacting = true;
-            step();
-        }
+    /** Returns the revision up to which compaction has finished, etcd's {@code finishedCompactRev}. */
+    private long finishedRevision() {
+        return store.compaction().forgottenRevision();
     }
 
-    private void step() {
+    private void compactSlice() {
         if (closed) {
             return;
         }
         try {
-            long begunNanos = nanoTime.getAsLong();
-            boolean more = store.compaction().forgetStep(pace.recordsInStep());
+            long startNanos = nanoTime.getAsLong();
+            boolean hasMore = store.compaction().forgetStep(settings.batchLimit());
             long endNanos = nanoTime.getAsLong();
-            if (more || store.compaction().forgottenRevision() > toldRevision) {
-                observer.compactionStep(endNanos - begunNanos);
+            boolean finishedOne = finishedRevision() > reportedRevision;
+            if (hasMore || finishedOne) {
+                observer.compactionStep(endNanos - startNanos);
             }
-            finished(endNanos);
-            blocked = !more && store.compaction().forgottenRevision() < store.compactedRevision();
-            if (more) {
-                afterPause(this::step, begunNanos, endNanos, false);
-            } else if (blocked) {
-                later(this::step, BLOCKED_PAUSE_MILLIS);
-                if (!packers.isEmpty()) {
-                    startPacking();
+            if (finishedOne) {
+                onCompactionFinished(endNanos);
+            }
+            if (hasMore) {
+                compactionState = CompactionState.RUNNING;
+                schedule(this::compactSlice, delayNanos(startNanos, endNanos, false));
+            } else if (finishedRevision() < store.compactedRevision()) {
+                compactionState = CompactionState.BLOCKED;
+                schedule(this::compactSlice, RETRY_NANOS);
+                if (!mergeWaiters.isEmpty()) {
+                    startMerging();
                 }
             } else {
-                compacting = false;
-                startPacking();
+                compactionState = CompactionState.IDLE;
+                startMerging();
             }
         } catch (RuntimeException | Error e) {
-            failure.accept(e);
+            onFatalError.accept(e);
         }
     }
 
-    private void lookForImage() {
-        try {
-            saveImageIfDue();
-        } catch (RuntimeException | Error e) {
-            failure.accept(e);
+    private void onCompactionFinished(long nowNanos) {
+        reportedRevision = finishedRevision();
+        observer.compacted(nowNanos - compactionStartNanos);
+        compactionStartNanos = nowNanos; // another compaction may follow directly
+        KvHash hash = store.compaction().hash(reportedRevision);
+        var event = LOG.atInfo().addKeyValue("compact-revision", reportedRevision);
+        if (hash != null) {
+            event = event.addKeyValue("hash", Integer.toUnsignedLong(hash.hash()));
+        }
+        event.log("finished scheduled compaction");
+        completeCompactionWaiters();
+    }
+
+    private void completeCompactionWaiters() {
+        long revision = finishedRevision();
+        List<PhysicalCompaction> ready = compactionWaiters.stream()
+                .filter(waiter -> waiter.revision <= revision)
+                .toList();
+        if (!ready.isEmpty() && sync()) {
+            compactionWaiters.removeAll(ready);
+            ready.forEach(waiter -> waiter.complete(null));
         }
     }
 
-    private void saveImageIfDue() {
-        long nowNanos = nanoTime.getAsLong();
-        if (!imaging && nowNanos - imageRestEndNanos >= 0 && store.compaction().isImageDue()) {
-            imageBegunNanos = nowNanos;
-            imageStep();
+    private void rejectWaiters() {
+        rejectingWaiters = true;
+        compactionWaiters.forEach(waiter -> waiter.complete(ApiError.STOPPED));
+        compactionWaiters.clear();
+    }
+
+    private void startMerging() {
+        if (!merging) {
+            merging = true;
+            mergeSlice();
         }
     }
 
-    /** Writes an image of the index; compaction and packing wait for it. */
-    private void imageStep() {
+    private void mergeSlice() {
         if (closed) {
             return;
         }
         try {
-            boolean wasImaging = imaging;
-            imaging = store.compaction().imageStep();
-            if (imaging) {
-                later(this::imageStep, IMAGE_PAUSE_MILLIS);
-            } else if (wasImaging) { // else it could not begin, as files are being packed
+            saveIndexIfDue();
+            boolean defragmenting = !mergeWaiters.isEmpty();
+            long startNanos = nanoTime.getAsLong();
+            if (store.compaction().packStep(defragmenting)) {
+                long endNanos = nanoTime.getAsLong();
+                observer.packingStep(endNanos - startNanos);
+                schedule(this::mergeSlice, delayNanos(startNanos, endNanos, defragmenting));
+                return;
+            }
+            merging = false;
+            if (compactionState != CompactionState.RUNNING) {
+                completeMergeWaiters(null);
+            }
+        } catch (RuntimeException | Error e) {
+            if (!store.corruption().isDone()) { // corruption stops the member after clients have received the error
+                onFatalError.accept(e);
+            }
+            completeMergeWaiters(new IllegalStateException(e));
+        } catch (IOException e) {
+            if (borrowSpace.test(e)) {
+                schedule(this::mergeSlice, RETRY_NANOS);
+                return;
+            }
+            // No data is lost, and the merge is retried after the next compaction.
+            merging = false;
+            LOG.atWarn().addKeyValue("error", e.toString()).log("failed to merge segments");
+            completeMergeWaiters(e);
+        }
+    }
+
+    private void completeMergeWaiters(@Nullable Exception failure) {
+        List<Consumer<@Nullable Exception>> waiters = List.copyOf(mergeWaiters);
+        mergeWaiters.clear();
+        waiters.forEach(waiter -> waiter.accept(failure));
+    }
+
+    private void saveIndexIfDue() {
+        try {
+            long nowNanos = nanoTime.getAsLong();
+            if (!savingIndex
+                    && nowNanos - nextIndexSnapshotNanos >= 0
+                    && store.compaction().isImageDue()) {
+                indexSnapshotStartNanos = nowNanos;
+                saveIndexSlice();
+            }
+        } catch (RuntimeException | Error e) {
+            onFatalError.accept(e);
+        }
+    }
+
+    private void saveIndexSlice() {
+        if (closed) {
+            return;
+        }
+        try {
+            boolean started = savingIndex;
+            savingIndex = store.compaction().imageStep();
+            if (savingIndex) {
+                schedule(this::saveIndexSlice, INDEX_SNAPSHOT_SLICE_GAP_NANOS);
+            } else if (started) { // otherwise a merge in progress prevented the start
                 long nowNanos = nanoTime.getAsLong();
-                long tookNanos = nowNanos - imageBegunNanos;
-                imageRestEndNanos = nowNanos + IMAGE_REST * tookNanos;
+                long tookNanos = nowNanos - indexSnapshotStartNanos;
+                nextIndexSnapshotNanos = nowNanos + INDEX_SNAPSHOT_BACKOFF_FACTOR * tookNanos;
                 LOG.atInfo().addKeyValue("took", Duration.ofNanos(tookNanos)).log("saved index image");
             }
         } catch (IOException e) {
-            // The next start takes longer, no more.
-            imaging = false;
-            imageRestEndNanos = nanoTime.getAsLong() + FAILED_IMAGE_REST_NANOS;
+            // Not fatal: without the index snapshot the next startup merely takes longer.
+            savingIndex = false;
+            nextIndexSnapshotNanos = nanoTime.getAsLong() + INDEX_SNAPSHOT_RETRY_NANOS;
             LOG.atWarn().addKeyValue("error", e.toString()).log("failed to save index image");
         } catch (RuntimeException | Error e) {
-            failure.accept(e);
+            onFatalError.accept(e);
         }
     }
 
-    /** Gives back the disk space of what compaction has forgotten. */
-    private void startPacking() {
-        if (!packing) {
-            packing = true;
-            packStep();
+    /** Records a slice of a compaction or merge and returns the delay before the next one. */
+    private long delayNanos(long startNanos, long endNanos, boolean bypassThrottle) {
+        throttle.record(endNanos - startNanos, store.publishedRevision(), endNanos);
+        if (bypassThrottle || isFallingBehind(store.sizeBytes(), store.sizeInUseBytes(), endNanos - busySinceNanos)) {
+            throttle.reset();
         }
+        return Math.max(settings.sleepInterval().toNanos(), throttle.remainingNanos(endNanos));
     }
 
-    /** Whether disk space is being given back just now; maintenance thread. */
-    boolean isPacking() {
-        return packing;
+    /** Garbage of up to half the live bytes is normal and does not count. */
+    static boolean isFallingBehind(long sizeBytes, long liveBytes, long busyNanos) {
+        return sizeBytes - liveBytes - liveBytes / 2 > MAX_THROTTLED_GARBAGE_BYTES || busyNanos > MAX_THROTTLED_NANOS;
     }
 
-    private void packStep() {
-        if (closed) {
-            return;
-        }
+    private void schedule(Runnable task, long delayNanos) {
         try {
-            saveImageIfDue();
-            long begunNanos = nanoTime.getAsLong();
-            if (store.compaction().packStep(!packers.isEmpty())) {
-                long endNanos = nanoTime.getAsLong();
-                observer.packingStep(endNanos - begunNanos);
-                afterPause(this::packStep, begunNanos, endNanos, !packers.isEmpty());
-                return;
-            }
-            packing = false;
-            if (!compacting || blocked) {
-                packed(null);
-            }
-        } catch (RuntimeException | Error e) {
-            if (!store.corruption().isDone()) { // otherwise the member stops after the clients have their error
-                failure.accept(e);
-            }
-            packed(new IllegalStateException(e));
-        } catch (IOException e) {
-            if (lending.test(e)) {
-                later(this::packStep, BLOCKED_PAUSE_MILLIS);
-                return;
-            }
-            // Nothing is lost: the space comes back after the next compaction that finds room to work in.
-            packing = false;
-            LOG.atWarn().addKeyValue("error", e.toString()).log("failed to give back disk space");
-            packed(e);
+            var _ = executor.schedule(task, delayNanos, TimeUnit.NANOSECONDS);
+        } catch (RejectedExecutionException e) {
+            LOG.debug("maintenance has stopped; the remaining work resumes after a restart");
         }
     }
 
-    private void packed(@Nullable Exception problem) {
-        List<Consumer<@Nullable Exception>> all = List.copyOf(packers);
-        packers.clear();
-        all.forEach(done -> done.accept(problem));
+    private boolean tryExecute(Runnable task) {
+        try {
+            executor.execute(task);
+            return true;
+        } catch (RejectedExecutionException e) {
+            return false;
+        }
     }
 
     /**
-     * Goes on after a pause: that of the pace, or a longer one after a step that took long, of the processor or of the
-     * disk.
-     *
-     * @param wanted somebody waits for the room and has asked for more
+     * A client's wait for a compaction with {@code physical=true}. It is reserved before the compaction is proposed and
+     * released when it completes or is cancelled. Thread-safe.
      */
-    private void afterPause(Runnable task, long begunNanos, long endNanos, boolean wanted) {
-        int timesAsLong = wanted
-                ? 1
-                : CompactionPace.pauseForWork(store.sizeBytes(), store.sizeInUseBytes(), endNanos - busySinceNanos);
-        later(task, Math.max(pace.pauseMillis(), TimeUnit.NANOSECONDS.toMillis(timesAsLong * (endNanos - begunNanos))));
-    }
+    public final class PhysicalCompaction {
+        private final Executor eventLoop;
+        private long revision;
+        private Consumer<@Nullable ApiError> callback = _ -> {};
+        private boolean released;
 
-    private void later(Runnable task, long pauseMillis) {
-        try {
-            thread.schedule(task, pauseMillis, TimeUnit.MILLISECONDS);
-        } catch (RejectedExecutionException e) {
-            LOG.debug("maintenance ends with work left for the next start");
+        private PhysicalCompaction(Executor eventLoop) {
+            this.eventLoop = eventLoop;
         }
-    }
 
-    private void finished(long nowNanos) {
-        long done = store.compaction().forgottenRevision();
-        if (done > toldRevision) {
-            toldRevision = done;
-            observer.compacted(nowNanos - compactionBegunNanos);
-            compactionBegunNanos = nowNanos; // of the next, if there is one
-            KvHash hash = store.compaction().hash(done);
-            var line = LOG.atInfo().addKeyValue("compact-revision", done);
-            if (hash != null) {
-                line = line.addKeyValue("hash", Integer.toUnsignedLong(hash.hash()));
+        /**
+         * Waits until history up to the revision has been removed and the store has been synced.
+         *
+         * @param callback receives null or {@link ApiError#STOPPED}, on the event loop
+         */
+        public void await(long revision, Consumer<@Nullable ApiError> callback) {
+            boolean accepted = tryExecute(() -> {
+                if (released) {
+                    return;
+                }
+                this.revision = revision;
+                this.callback = callback;
+                if (rejectingWaiters) {
+                    complete(ApiError.STOPPED);
+                } else {
+                    compactionWaiters.add(this);
+                    completeCompactionWaiters();
+                }
+            });
+            if (!accepted) {
+                eventLoop.execute(() -> callback.accept(ApiError.STOPPED));
             }
-            line.log("finished scheduled compaction");
-            tellWaiters();
         }
-    }
 
-    private void tellWaiters() {
-        if (waiters.isAnyServed()) {
-            long done = store.compaction().forgottenRevision();
-            if (sync()) {
-                waiters.tell(done);
-            }
+        /** Cancels the wait without calling back. Idempotent. */
+        public void leave() {
+            tryExecute(() -> {
+                if (!released) {
+                    release();
+                    compactionWaiters.remove(this);
+                }
+            });
+        }
+
+        private void complete(@Nullable ApiError error) {
+            release();
+            eventLoop.execute(() -> callback.accept(error));
+        }
+
+        private void release() {
+            released = true;
+            reservedWaiters.decrementAndGet();
         }
     }
 }

@@ -23,7 +23,7 @@ import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ReadEstimate;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.PendingWrite;
-import dev.nightjar.server.node.PhysicalCompaction;
+import dev.nightjar.server.node.StoreMaintenance.PhysicalCompaction;
 import dev.nightjar.server.rpc.AnswerSizes.Expected;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RequestBudget;

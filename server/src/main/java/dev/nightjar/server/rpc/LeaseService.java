@@ -26,7 +26,7 @@ import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.PendingWrite;
-import dev.nightjar.server.node.Renewals;
+import dev.nightjar.server.node.RenewalRouter.Renewals;
 import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;

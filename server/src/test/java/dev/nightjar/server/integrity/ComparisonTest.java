@@ -7,6 +7,7 @@ package dev.nightjar.server.integrity;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.server.integrity.HashExchange.Comparison;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

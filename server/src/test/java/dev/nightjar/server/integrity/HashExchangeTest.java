@@ -13,6 +13,7 @@ import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.mvcc.KvHash;
+import dev.nightjar.server.integrity.HashExchange.Comparison;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.ThreeMembers;
 import dev.nightjar.server.peer.PeerQueries.Topic;

@@ -6,12 +6,14 @@ package dev.nightjar.server.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.InvalidProtocolBufferException;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.server.node.AutoCompactionSettings.Mode;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.server.node.CompactionSettings.Mode;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -25,19 +27,25 @@ class AutoCompactionTest {
     private @Nullable ApiError outcome;
 
     private void start(Mode mode, long retention) {
-        AutoCompaction compaction = Objects.requireNonNull(AutoCompaction.of(
-                new AutoCompactionSettings(mode, retention),
-                new AutoCompaction.Surroundings(
+        new AutoCompaction(
+                        new CompactionSettings(mode, retention, 0, Duration.ZERO, Duration.ZERO),
                         schedule,
                         () -> TimeUnit.MILLISECONDS.toNanos(nowMillis),
                         () -> revision,
                         () -> leads,
-                        (asked, done) -> {
-                            compactions.add(nowMillis / 60_000 + "m: " + asked);
-                            done.accept(outcome);
-                        })));
-        compaction.start();
+                        this::apply)
+                .start();
         schedule.advance(0);
+    }
+
+    private void apply(PendingWrite write) {
+        try {
+            compactions.add(nowMillis / 60_000 + "m: "
+                    + CompactionRequest.parseFrom(write.body()).getRevision());
+        } catch (InvalidProtocolBufferException e) {
+            throw new AssertionError(e);
+        }
+        write.finish(outcome == null ? new Result.Compacted(revision) : new Result.Failed(outcome));
     }
 
     private void startPeriodic(Duration retention) {
@@ -58,10 +66,8 @@ class AutoCompactionTest {
 
     @Test
     void nothing_is_compacted_without_a_retention() {
-        assertThat(AutoCompaction.of(
-                        AutoCompactionSettings.OFF,
-                        new AutoCompaction.Surroundings(schedule, () -> 0, () -> 1, () -> true, (_, _) -> {})))
-                .isNull();
+        start(Mode.PERIODIC, 0);
+        assertThat(schedule.nextMillis()).isEqualTo(-1);
     }
 
     @Test

@@ -37,7 +37,7 @@ final class NodeEventsTest {
         StoreMaintenance maintenance = new StoreMaintenance(
                 store,
                 new ManualSchedule(),
-                CompactionPace.DEFAULT,
+                CompactionSettings.DEFAULT,
                 failure -> {},
                 e -> false,
                 () -> 0,

@@ -12,6 +12,8 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.watch.WatchLimits;
 import dev.nightjar.server.OwnThreads;
+import dev.nightjar.server.node.Node.NodeObservers;
+import dev.nightjar.server.node.Ownership.OwnerFile;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.wire.EventLoops;
 import io.netty.channel.EventLoop;
@@ -76,7 +78,7 @@ final class NodeTest {
                         snapshotCount,
                         WatchLimits.DEFAULT,
                         false,
-                        NodeSettings.Compaction.DEFAULT),
+                        CompactionSettings.DEFAULT),
                 own,
                 PeerNetwork.none(),
                 NodeObservers.NONE);

@@ -6,11 +6,13 @@ package dev.nightjar.server.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.common.Throttle;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.SegmentLog;
 import dev.nightjar.server.TestStore;
+import dev.nightjar.server.node.StoreMaintenance.PhysicalCompaction;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -25,6 +27,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 final class StoreMaintenanceTest {
     @TempDir
@@ -43,13 +47,18 @@ final class StoreMaintenanceTest {
     @BeforeEach
     void open() throws IOException {
         store = TestStore.open(directory);
-        maintenance = maintenance(CompactionPace.DEFAULT, () -> nanos);
+        maintenance = maintenance(CompactionSettings.DEFAULT, () -> nanos);
         maintenance.start();
         schedule.advance(0);
     }
 
-    private StoreMaintenance maintenance(CompactionPace pace, LongSupplier clock) {
-        return new StoreMaintenance(store, schedule, pace, failures::add, e -> false, clock, MaintenanceObserver.NONE);
+    private StoreMaintenance maintenance(CompactionSettings settings, LongSupplier clock) {
+        return new StoreMaintenance(
+                store, schedule, settings, failures::add, e -> false, clock, MaintenanceObserver.NONE);
+    }
+
+    private static CompactionSettings settings(Duration sleepInterval, Duration maxThrottleDelay) {
+        return new CompactionSettings(CompactionSettings.Mode.PERIODIC, 0, 10, sleepInterval, maxThrottleDelay);
     }
 
     @AfterEach
@@ -65,7 +74,7 @@ final class StoreMaintenanceTest {
         store = MvccStore.open(SegmentLog.open(
                 new SegmentLog.Options(FileSystem.real(), directory, SMALL_SEGMENT_BYTES, 1, Runnable::run)));
         closed = false;
-        maintenance = maintenance(CompactionPace.DEFAULT, () -> nanos);
+        maintenance = maintenance(CompactionSettings.DEFAULT, () -> nanos);
     }
 
     private void put(String key) {
@@ -92,7 +101,7 @@ final class StoreMaintenanceTest {
         }
         long before = store.sizeInUseBytes();
         compact(2000);
-        maintenance.compactionAsked();
+        maintenance.scheduleCompaction();
         schedule.advance(1000);
         assertThat(store.compaction().forgottenRevision()).isEqualTo(2000);
         assertThat(store.sizeInUseBytes()).isLessThan(before);
@@ -107,7 +116,7 @@ final class StoreMaintenanceTest {
         }
         long before = store.sizeBytes();
         compact(2000);
-        maintenance.compactionAsked();
+        maintenance.scheduleCompaction();
         schedule.advance(1000);
         assertThat(store.sizeBytes()).isLessThan(before / 2);
         assertThat(failures).isEmpty();
@@ -118,9 +127,9 @@ final class StoreMaintenanceTest {
         put("a");
         put("a");
         compact(2);
-        maintenance.compactionAsked();
+        maintenance.scheduleCompaction();
         compact(3);
-        maintenance.compactionAsked();
+        maintenance.scheduleCompaction();
         schedule.advance(1000);
         assertThat(store.compaction().forgottenRevision()).isEqualTo(3);
         assertThat(schedule.nextMillis()).isEqualTo(-1);
@@ -165,7 +174,7 @@ final class StoreMaintenanceTest {
     }
 
     private List<String> waitFor(long revision) {
-        PhysicalCompaction place = Objects.requireNonNull(maintenance.waitForCompaction(Runnable::run));
+        PhysicalCompaction place = Objects.requireNonNull(maintenance.newCompactionWaiter(Runnable::run));
         List<String> told = new ArrayList<>();
         place.await(revision, error -> told.add(error == null ? "done" : error.name()));
         return told;
@@ -181,7 +190,7 @@ final class StoreMaintenanceTest {
     void whoever_waits_for_a_compaction_is_told_once_it_is_carried_out() {
         overwriteMany();
         compact(2000);
-        maintenance.compactionAsked();
+        maintenance.scheduleCompaction();
         List<String> first = waitFor(2000);
         List<String> second = waitFor(2000);
         schedule.advance(0);
@@ -199,7 +208,7 @@ final class StoreMaintenanceTest {
     void whoever_waits_when_the_member_ends_is_told_so() {
         overwriteMany();
         compact(2000);
-        maintenance.compactionAsked();
+        maintenance.scheduleCompaction();
         List<String> told = waitFor(2000);
         schedule.advance(0);
         maintenance.close();
@@ -215,11 +224,11 @@ final class StoreMaintenanceTest {
     void whoever_waits_when_calls_are_to_end_is_told_so_and_the_compaction_goes_on() {
         overwriteMany();
         compact(2000);
-        maintenance.compactionAsked();
+        maintenance.scheduleCompaction();
         List<String> told = waitFor(2000);
         schedule.advance(0);
         assertThat(store.compaction().forgottenRevision()).isLessThan(2000);
-        maintenance.stopWaiting();
+        maintenance.failCompactionWaiters();
         schedule.advance(0);
         assertThat(told).containsExactly("STOPPED");
         schedule.advance(10_000);
@@ -229,15 +238,15 @@ final class StoreMaintenanceTest {
     @Test
     void only_so_many_wait_and_who_leaves_makes_room() {
         List<PhysicalCompaction> places = new ArrayList<>();
-        for (int i = 0; i < CompactionWaiters.MOST; i++) {
-            places.add(Objects.requireNonNull(maintenance.waitForCompaction(Runnable::run)));
+        for (int i = 0; i < StoreMaintenance.MAX_COMPACTION_WAITERS; i++) {
+            places.add(Objects.requireNonNull(maintenance.newCompactionWaiter(Runnable::run)));
         }
-        assertThat(maintenance.waitForCompaction(Runnable::run)).isNull();
+        assertThat(maintenance.newCompactionWaiter(Runnable::run)).isNull();
         places.getFirst().leave();
         places.getFirst().leave();
         schedule.advance(0);
-        assertThat(maintenance.waitForCompaction(Runnable::run)).isNotNull();
-        assertThat(maintenance.waitForCompaction(Runnable::run)).isNull();
+        assertThat(maintenance.newCompactionWaiter(Runnable::run)).isNotNull();
+        assertThat(maintenance.newCompactionWaiter(Runnable::run)).isNull();
         places.get(1).await(5, error -> failures.add(new AssertionError("told though it left")));
         schedule.advance(0);
         places.get(1).leave();
@@ -246,19 +255,19 @@ final class StoreMaintenanceTest {
             put("k");
         }
         compact(5);
-        maintenance.compactionAsked();
+        maintenance.scheduleCompaction();
         schedule.advance(100);
         assertThat(failures).isEmpty();
     }
 
     @Test
     void a_compaction_goes_in_steps_and_pauses_as_asked() {
-        maintenance = maintenance(CompactionPace.of(10, Duration.ofMillis(50)), () -> nanos);
+        maintenance = maintenance(settings(Duration.ofMillis(50), Throttle.DEFAULT_MAX_DELAY), () -> nanos);
         for (int i = 0; i < 2000; i++) {
             put("k" + i % 1000);
         }
         compact(2000);
-        maintenance.compactionAsked();
+        maintenance.scheduleCompaction();
         schedule.advance(0);
         assertThat(schedule.nextMillis()).isEqualTo(50);
         schedule.advance(100);
@@ -267,29 +276,37 @@ final class StoreMaintenanceTest {
         assertThat(store.compaction().forgottenRevision()).isEqualTo(2000);
     }
 
-    @Test
-    void after_a_step_that_took_long_the_pause_is_twelve_times_as_long() {
+    @ParameterizedTest
+    @CsvSource({"1000, 480", "100, 100", "0, 50"})
+    void throttle_extends_the_sleep_interval_only_while_clients_write(long maxDelayMillis, long delayMillis) {
         maintenance = maintenance(
-                CompactionPace.of(10, Duration.ofMillis(50)), () -> nanos += TimeUnit.MILLISECONDS.toNanos(40));
+                settings(Duration.ofMillis(50), Duration.ofMillis(maxDelayMillis)),
+                () -> nanos += TimeUnit.MILLISECONDS.toNanos(40));
         for (int i = 0; i < 2000; i++) {
             put("k" + i % 1000);
         }
         compact(2000);
-        maintenance.compactionAsked();
+
+        maintenance.scheduleCompaction();
         schedule.advance(0);
-        assertThat(schedule.nextMillis()).isEqualTo(480);
-        schedule.advance(50);
-        assertThat(schedule.nextMillis()).isEqualTo(430);
+        assertThat(schedule.nextMillis()).isEqualTo(delayMillis);
+
+        schedule.advance(delayMillis);
+        assertThat(schedule.nextMillis()).as("without new writes").isEqualTo(50);
     }
 
     @Test
-    void with_much_that_is_dead_or_after_a_quarter_of_a_minute_the_pauses_are_shorter() {
-        long inUse = 100_000;
-        long much = CompactionPace.MUCH_BYTES + inUse + inUse / 2;
-        long patience = CompactionPace.MOST_PATIENCE_NANOS;
-        assertThat(CompactionPace.pauseForWork(much, inUse, patience)).isEqualTo(12);
-        assertThat(CompactionPace.pauseForWork(much + 1, inUse, patience)).isEqualTo(3);
-        assertThat(CompactionPace.pauseForWork(much, inUse, patience + 1)).isEqualTo(3);
+    void much_garbage_or_a_long_backlog_counts_as_falling_behind() {
+        long liveBytes = 100_000;
+        long maxBytes = StoreMaintenance.MAX_THROTTLED_GARBAGE_BYTES + liveBytes + liveBytes / 2;
+        long maxNanos = StoreMaintenance.MAX_THROTTLED_NANOS;
+
+        assertThat(StoreMaintenance.isFallingBehind(maxBytes, liveBytes, maxNanos))
+                .isFalse();
+        assertThat(StoreMaintenance.isFallingBehind(maxBytes + 1, liveBytes, maxNanos))
+                .isTrue();
+        assertThat(StoreMaintenance.isFallingBehind(maxBytes, liveBytes, maxNanos + 1))
+                .isTrue();
     }
 
     @Test
@@ -301,18 +318,18 @@ final class StoreMaintenanceTest {
             put("k" + i);
         }
         compact(2501);
-        maintenance.compactionAsked();
+        maintenance.scheduleCompaction();
         schedule.advance(1000);
         long before = store.sizeBytes();
         List<String> told = new ArrayList<>();
-        maintenance.packAll(problem -> told.add("packed " + (problem == null)));
+        maintenance.mergeAll(problem -> told.add("packed " + (problem == null)));
         schedule.advance(1000);
         assertThat(told).containsExactly("packed true");
         assertThat(store.sizeBytes()).isEqualTo(before);
         store.cut();
         store.sync();
-        maintenance.packAll(problem -> told.add("packed " + (problem == null)));
-        maintenance.packAll(problem -> told.add("again " + (problem == null)));
+        maintenance.mergeAll(problem -> told.add("packed " + (problem == null)));
+        maintenance.mergeAll(problem -> told.add("again " + (problem == null)));
         schedule.advance(1000);
         assertThat(told).containsExactly("packed true", "packed true", "again true");
         assertThat(store.sizeBytes()).isLessThan(before * 9 / 10);
@@ -323,14 +340,14 @@ final class StoreMaintenanceTest {
     void only_so_many_ask_for_disk_space_at_a_time() {
         overwriteMany();
         compact(2000);
-        maintenance.compactionAsked();
+        maintenance.scheduleCompaction();
         List<Boolean> told = new ArrayList<>();
-        for (int i = 0; i <= StoreMaintenance.MOST_PACKERS; i++) {
-            maintenance.packAll(problem -> told.add(problem == null));
+        for (int i = 0; i <= StoreMaintenance.MAX_MERGE_WAITERS; i++) {
+            maintenance.mergeAll(problem -> told.add(problem == null));
         }
         schedule.advance(0);
         assertThat(told).containsExactly(false);
         schedule.advance(10_000);
-        assertThat(told).hasSize(StoreMaintenance.MOST_PACKERS + 1).endsWith(true);
+        assertThat(told).hasSize(StoreMaintenance.MAX_MERGE_WAITERS + 1).endsWith(true);
     }
 }

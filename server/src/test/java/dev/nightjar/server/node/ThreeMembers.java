@@ -10,6 +10,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.watch.WatchLimits;
+import dev.nightjar.server.node.Node.NodeObservers;
 import dev.nightjar.wire.EventLoops;
 import io.netty.channel.EventLoop;
 import java.nio.charset.StandardCharsets;
@@ -59,7 +60,7 @@ public final class ThreeMembers implements AutoCloseable {
                         1_000_000,
                         WatchLimits.DEFAULT,
                         false,
-                        NodeSettings.Compaction.DEFAULT),
+                        CompactionSettings.DEFAULT),
                 List.of(loop(member)),
                 network.of(member),
                 NodeObservers.NONE);

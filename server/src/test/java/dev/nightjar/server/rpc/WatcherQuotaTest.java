@@ -15,9 +15,10 @@ import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.watch.WatchLimits;
+import dev.nightjar.server.node.CompactionSettings;
 import dev.nightjar.server.node.Identity;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.NodeObservers;
+import dev.nightjar.server.node.Node.NodeObservers;
 import dev.nightjar.server.node.NodeSettings;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.wire.EventLoops;
@@ -80,7 +81,7 @@ final class WatcherQuotaTest {
                         10_000,
                         limits,
                         false,
-                        NodeSettings.Compaction.DEFAULT),
+                        CompactionSettings.DEFAULT),
                 loops.all(),
                 PeerNetwork.none(),
                 NodeObservers.NONE);

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.watch.WatchLimits;
+import dev.nightjar.server.node.Node.NodeObservers;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.wire.EventLoops;
 import java.nio.file.Files;
@@ -24,7 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(120)
-final class FoundingMemberTest {
+final class MemberInitializerTest {
     private static final Identity SELF = new Identity(7, new MemberId(1));
 
     /** Alone, so that it can lead without a network. */
@@ -52,7 +53,7 @@ final class FoundingMemberTest {
                                 10_000,
                                 WatchLimits.DEFAULT,
                                 false,
-                                NodeSettings.Compaction.DEFAULT),
+                                CompactionSettings.DEFAULT),
                         loops.all(),
                         PeerNetwork.none(),
                         NodeObservers.NONE)) {
@@ -65,24 +66,24 @@ final class FoundingMemberTest {
 
     @Test
     void a_member_knows_all_members_before_there_is_a_leader() throws Exception {
-        FoundingMember.make(root(), null, SELF, MEMBERS);
+        new MemberInitializer(root(), null, SELF, MEMBERS).bootstrap();
 
         assertThat(root().resolve(DataDirectory.FOUNDING)).doesNotExist();
         requireServing(null);
-        assertThatThrownBy(() -> FoundingMember.make(root(), null, SELF, MEMBERS))
+        assertThatThrownBy(() -> new MemberInitializer(root(), null, SELF, MEMBERS).bootstrap())
                 .isInstanceOf(UnusableFilesException.class)
-                .hasMessageEndingWith("has a member already");
+                .hasMessageEndingWith("is already initialized");
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void one_that_was_cut_off_begins_again(boolean logElsewhere) throws Exception {
         Path log = logElsewhere ? directory.resolve("log") : null;
-        FoundingMember.make(root(), log, new Identity(5, new MemberId(5)), MEMBERS);
+        new MemberInitializer(root(), log, new Identity(5, new MemberId(5)), MEMBERS).bootstrap();
         Files.delete(root().resolve(DataDirectory.FORMAT_FILE));
         Files.createFile(root().resolve(DataDirectory.FOUNDING));
 
-        FoundingMember.make(root(), log, SELF, MEMBERS);
+        new MemberInitializer(root(), log, SELF, MEMBERS).bootstrap();
 
         requireServing(log);
     }
@@ -96,10 +97,10 @@ final class FoundingMemberTest {
                         .setName("b")
                         .addPeerURLs("http://b:1")
                         .build());
-        FoundingMember.make(root(), null, SELF, two);
+        new MemberInitializer(root(), null, SELF, two).bootstrap();
 
-        ForcedMember.make(root(), null);
-        ForcedMember.make(root(), null);
+        MemberInitializer.forceNewCluster(root(), null);
+        MemberInitializer.forceNewCluster(root(), null);
 
         requireServing(null);
     }
@@ -107,7 +108,7 @@ final class FoundingMemberTest {
     @Test
     void what_a_restore_left_is_not_taken_for_a_new_member() throws Exception {
         Files.createDirectories(root().resolve("store"));
-        assertThatThrownBy(() -> FoundingMember.make(root(), null, SELF, MEMBERS))
+        assertThatThrownBy(() -> new MemberInitializer(root(), null, SELF, MEMBERS).bootstrap())
                 .isInstanceOf(UnusableFilesException.class)
                 .hasMessageContaining("a restore into it was cut off");
         assertThat(root().resolve(DataDirectory.FOUNDING)).doesNotExist();
