@@ -20,7 +20,7 @@ import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.node.MemberRemovedException;
+import dev.nightjar.server.node.datadir.MemberRemovedException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;

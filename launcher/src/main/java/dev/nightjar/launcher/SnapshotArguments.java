@@ -8,7 +8,7 @@ import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.InitialCluster;
 import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.node.MemberInitializer;
+import dev.nightjar.server.node.datadir.MemberInitializer;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;

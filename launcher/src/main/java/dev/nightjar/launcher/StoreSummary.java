@@ -6,7 +6,7 @@ package dev.nightjar.launcher;
 
 import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.mvcc.offline.StoreFigures;
-import dev.nightjar.server.node.StoppedMember;
+import dev.nightjar.server.node.datadir.StoppedMember;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

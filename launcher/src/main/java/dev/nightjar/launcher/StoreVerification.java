@@ -11,7 +11,7 @@ import dev.nightjar.core.mvcc.offline.StoreCheck;
 import dev.nightjar.core.storage.CheckResult;
 import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.Finding;
-import dev.nightjar.server.node.StoppedMember;
+import dev.nightjar.server.node.datadir.StoppedMember;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;

@@ -5,7 +5,7 @@
 package dev.nightjar.server;
 
 import dev.nightjar.server.metrics.Metrics;
-import dev.nightjar.server.node.MaintenanceObserver;
+import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import java.time.InstantSource;
 
 /** Measures what the store does by itself. Any thread. */

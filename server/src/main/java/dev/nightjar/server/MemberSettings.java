@@ -9,8 +9,8 @@ import dev.nightjar.core.watch.WatchLimits;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.node.CompactionSettings;
 import dev.nightjar.server.node.NodeSettings;
+import dev.nightjar.server.node.maintenance.CompactionSettings;
 import java.time.Duration;
 
 /** What a member has to know of the configuration. */

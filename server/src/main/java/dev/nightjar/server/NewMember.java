@@ -8,9 +8,9 @@ import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.bootstrap.BootstrapException;
 import dev.nightjar.server.bootstrap.FirstStart;
 import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.node.Identity;
-import dev.nightjar.server.node.MemberInitializer;
-import dev.nightjar.server.node.UnusableFilesException;
+import dev.nightjar.server.node.datadir.Identity;
+import dev.nightjar.server.node.datadir.MemberInitializer;
+import dev.nightjar.server.node.datadir.UnusableFilesException;
 
 /** What comes before a member takes part for the first time, or goes on without the others. Stateless. */
 final class NewMember {

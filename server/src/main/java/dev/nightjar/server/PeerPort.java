@@ -8,7 +8,7 @@ import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.server.metrics.NetworkMetrics;
-import dev.nightjar.server.node.Identity;
+import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.peer.AddressBook;
 import dev.nightjar.server.peer.PeerConnections;
 import dev.nightjar.server.security.TlsEndpoint;

@@ -5,7 +5,7 @@
 package dev.nightjar.server;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.server.node.MemberDisk;
+import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawHandler;

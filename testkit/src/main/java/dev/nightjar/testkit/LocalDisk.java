@@ -7,7 +7,7 @@ package dev.nightjar.testkit;
 import dev.nightjar.consensus.log.DiskFiles;
 import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.core.storage.FileSystem;
-import dev.nightjar.server.node.MemberDisk;
+import dev.nightjar.server.node.datadir.MemberDisk;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;

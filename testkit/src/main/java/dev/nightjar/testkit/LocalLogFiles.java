@@ -19,7 +19,7 @@ final class LocalLogFiles implements LogFiles {
     private final LogFiles real;
     private final Predicate<IOException> room;
 
-    /** @param room see {@link dev.nightjar.server.node.MemberDisk#log} */
+    /** @param room see {@link dev.nightjar.server.node.datadir.MemberDisk#log} */
     LocalLogFiles(LocalDisk disk, Path directory, LogFiles real, Predicate<IOException> room) {
         this.disk = disk;
         this.directory = directory;

@@ -9,7 +9,7 @@ import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.Surroundings;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.metrics.Metrics;
-import dev.nightjar.server.node.MemberRemovedException;
+import dev.nightjar.server.node.datadir.MemberRemovedException;
 import dev.nightjar.wire.EventLoops;
 import io.netty.channel.EventLoop;
 import java.nio.file.Path;

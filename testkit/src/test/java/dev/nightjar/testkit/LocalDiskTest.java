@@ -11,7 +11,7 @@ import dev.nightjar.consensus.log.LogFile;
 import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.FileSystem.StoreFile;
-import dev.nightjar.server.node.MemberDisk;
+import dev.nightjar.server.node.datadir.MemberDisk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

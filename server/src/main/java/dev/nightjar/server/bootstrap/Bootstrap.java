@@ -7,7 +7,7 @@ package dev.nightjar.server.bootstrap;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.InitialCluster;
-import dev.nightjar.server.node.Identity;
+import dev.nightjar.server.node.datadir.Identity;
 import java.util.List;
 
 /**

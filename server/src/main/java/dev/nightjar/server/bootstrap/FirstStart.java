@@ -11,8 +11,8 @@ import dev.nightjar.server.config.InitialCluster;
 import dev.nightjar.server.config.MemberIds;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerConfig.ClusterState;
-import dev.nightjar.server.node.Identity;
-import dev.nightjar.server.node.UnusableFilesException;
+import dev.nightjar.server.node.datadir.Identity;
+import dev.nightjar.server.node.datadir.UnusableFilesException;
 import java.nio.file.Path;
 import java.util.List;
 

@@ -11,7 +11,7 @@ import dev.nightjar.server.config.InitialCluster;
 import dev.nightjar.server.config.InitialCluster.HostResolver;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.node.Identity;
+import dev.nightjar.server.node.datadir.Identity;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;

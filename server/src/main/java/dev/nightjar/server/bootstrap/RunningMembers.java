@@ -13,7 +13,7 @@ import dev.nightjar.server.config.InitialCluster.HostResolver;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.http.PeerFrontend;
-import dev.nightjar.server.node.MemberLostException;
+import dev.nightjar.server.node.datadir.MemberLostException;
 import dev.nightjar.server.security.TlsEndpoint;
 import dev.nightjar.server.security.TlsFilesException;
 import dev.nightjar.wire.EventLoops;

@@ -6,6 +6,16 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.CorruptStoreException;
+import dev.nightjar.server.node.datadir.Corruption;
+import dev.nightjar.server.node.maintenance.AutoCompaction;
+import dev.nightjar.server.node.maintenance.FreshSnapshot;
+import dev.nightjar.server.node.maintenance.FullDisk;
+import dev.nightjar.server.node.maintenance.HeapQuota;
+import dev.nightjar.server.node.maintenance.SnapshotRenewal;
+import dev.nightjar.server.node.maintenance.SnapshotTrigger;
+import dev.nightjar.server.node.membership.RegistryFollower;
+import dev.nightjar.server.node.proposal.ProposalQueues;
+import dev.nightjar.server.node.proposal.ProposalRouter;
 import io.netty.channel.EventLoop;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

@@ -29,9 +29,19 @@ import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchSurvey;
 import dev.nightjar.core.watch.WatchableStore;
-import dev.nightjar.server.node.RenewalRouter.Renewals;
-import dev.nightjar.server.node.StoreMaintenance.PhysicalCompaction;
 import dev.nightjar.server.node.Watchdog.StorageFault;
+import dev.nightjar.server.node.datadir.DataDirectory;
+import dev.nightjar.server.node.datadir.Identity;
+import dev.nightjar.server.node.datadir.MemberDisk;
+import dev.nightjar.server.node.datadir.NodeFiles;
+import dev.nightjar.server.node.datadir.UnusableFilesException;
+import dev.nightjar.server.node.maintenance.Defragmentation;
+import dev.nightjar.server.node.maintenance.MaintenanceObserver;
+import dev.nightjar.server.node.maintenance.StoreMaintenance.PhysicalCompaction;
+import dev.nightjar.server.node.membership.LastTransfer;
+import dev.nightjar.server.node.membership.SelfPublication;
+import dev.nightjar.server.node.proposal.PendingWrite;
+import dev.nightjar.server.node.proposal.RenewalRouter.Renewals;
 import dev.nightjar.server.peer.Handshake;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.peer.PeerQueries;
@@ -49,7 +59,7 @@ import org.jspecify.annotations.Nullable;
  * One member: its files, its log, its state and the threads between them. Any thread may call it, unless a method says
  * otherwise.
  *
- * <p>Writes go {@link #submit} → {@link ProposalBatcher} → {@link ProposalRouter} → {@link Consensus} of whoever leads
+ * <p>Writes go {@link #submit} → {@code ProposalBatcher} → {@code ProposalRouter} → {@link Consensus} of whoever leads
  * → {@link NodeStateMachine}; linearizable reads wait with {@link #afterReadBarrier}; everything else reads published
  * state.
  */

@@ -8,6 +8,11 @@ import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.server.node.datadir.Corruption;
+import dev.nightjar.server.node.datadir.MemberLostException;
+import dev.nightjar.server.node.datadir.PeerHello;
+import dev.nightjar.server.node.maintenance.SnapshotTrigger;
+import dev.nightjar.server.node.maintenance.StoreMaintenance;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -20,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * What happens to a member besides its entries: leaders come and go, snapshots and compactions fall due, it fails. The
  * apply thread reports, any thread asks.
  */
-final class NodeEvents implements NodeStateMachine.Listener {
+public final class NodeEvents implements NodeStateMachine.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(NodeEvents.class);
 
     private final MemberId self;
@@ -72,7 +77,7 @@ final class NodeEvents implements NodeStateMachine.Listener {
      *
      * @return completes, on the apply thread, when they do
      */
-    CompletableFuture<Void> sealAtNextEntry() {
+    public CompletableFuture<Void> sealAtNextEntry() {
         CompletableFuture<Void> sealed = new CompletableFuture<>();
         sealing.add(sealed);
         return sealed;
@@ -146,7 +151,7 @@ final class NodeEvents implements NodeStateMachine.Listener {
     }
 
     /** The newest change of leader or term. */
-    ConsensusStatus leadership() {
+    public ConsensusStatus leadership() {
         return leadership;
     }
 

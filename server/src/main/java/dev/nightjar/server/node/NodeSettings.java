@@ -7,6 +7,8 @@ package dev.nightjar.server.node;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.watch.WatchLimits;
+import dev.nightjar.server.node.datadir.Identity;
+import dev.nightjar.server.node.maintenance.CompactionSettings;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -40,7 +42,7 @@ public record NodeSettings(
     public record Timing(Duration heartbeat, Duration election) {}
 
     /** Returns how long a request may wait for Raft: as in etcd, five seconds plus two election timeouts. */
-    Duration requestTimeout() {
+    public Duration requestTimeout() {
         // Duration.multipliedBy would initialize BigDecimal, which adds 30 ms to the startup.
         return Duration.ofSeconds(5).plus(timing.election()).plus(timing.election());
     }

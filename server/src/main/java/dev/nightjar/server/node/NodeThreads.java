@@ -19,7 +19,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The threads of a member besides its loops and those of the log. Closed by whoever started the node. */
-final class NodeThreads implements AutoCloseable {
+public final class NodeThreads implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeThreads.class);
 
     /** Long reads at a time: they are page faults and copies, so more would only take the processor from the loops. */
@@ -105,7 +105,7 @@ final class NodeThreads implements AutoCloseable {
     }
 
     /** Timeouts and blocking tasks, which must not wait for a ticker that a hung disk has blocked. */
-    TaskRunner tasks() {
+    public TaskRunner tasks() {
         return tasks;
     }
 
@@ -162,7 +162,7 @@ final class NodeThreads implements AutoCloseable {
     }
 
     /** Creates threads that {@link #close} waits for. */
-    ThreadFactory named(String name) {
+    public ThreadFactory named(String name) {
         return tracker.factory(name);
     }
 

@@ -31,7 +31,7 @@ import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.PendingWrite;
+import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.security.Passwords;
 import dev.nightjar.server.security.Tokens;
 import io.netty.buffer.ByteBuf;

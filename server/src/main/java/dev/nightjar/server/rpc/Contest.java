@@ -27,7 +27,7 @@ import dev.nightjar.core.mvcc.RangeQuery.SortOrder;
 import dev.nightjar.core.mvcc.RangeQuery.SortTarget;
 import dev.nightjar.core.mvcc.RangeResult;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.PendingWrite;
+import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.wire.RequestBudget;
 import io.grpc.Status;
 import java.nio.ByteBuffer;

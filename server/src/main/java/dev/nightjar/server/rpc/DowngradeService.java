@@ -11,7 +11,7 @@ import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.cluster.ClusterVersion;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.PendingWrite;
+import dev.nightjar.server.node.proposal.PendingWrite;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import org.slf4j.Logger;

@@ -5,7 +5,7 @@
 package dev.nightjar.server.rpc;
 
 import dev.nightjar.core.ApiError;
-import dev.nightjar.server.node.Corruption;
+import dev.nightjar.server.node.datadir.Corruption;
 import io.grpc.Status;
 import java.util.EnumMap;
 import java.util.Locale;

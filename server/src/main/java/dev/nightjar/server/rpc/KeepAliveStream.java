@@ -12,7 +12,7 @@ import dev.nightjar.core.auth.Access;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.RenewalRouter.Renewals;
+import dev.nightjar.server.node.proposal.RenewalRouter.Renewals;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Metadata;
 import io.grpc.Status;

@@ -22,8 +22,8 @@ import dev.nightjar.core.apply.TxnReader;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ReadEstimate;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.PendingWrite;
-import dev.nightjar.server.node.StoreMaintenance.PhysicalCompaction;
+import dev.nightjar.server.node.maintenance.StoreMaintenance.PhysicalCompaction;
+import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.rpc.AnswerSizes.Expected;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RequestBudget;
@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
  * The KV service. Each call runs on its own loop: writes are checked here and handed to the {@link Node}, reads are
  * answered from the store, ranges by {@link RangeCalls}.
  *
- * <p>Next on a write's way: {@link dev.nightjar.server.node.ProposalBatcher}, through {@link Node#submit}.
+ * <p>Next on a write's way: {@link dev.nightjar.server.node.proposal.ProposalBatcher}, through {@link Node#submit}.
  */
 public final class KvService {
     /**

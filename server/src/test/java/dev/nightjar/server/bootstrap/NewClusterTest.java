@@ -11,7 +11,7 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.http.PeerFrontend;
-import dev.nightjar.server.node.Identity;
+import dev.nightjar.server.node.datadir.Identity;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

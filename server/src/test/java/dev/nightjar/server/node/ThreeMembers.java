@@ -11,6 +11,9 @@ import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.watch.WatchLimits;
 import dev.nightjar.server.node.Node.NodeObservers;
+import dev.nightjar.server.node.datadir.Identity;
+import dev.nightjar.server.node.datadir.UnusableFilesException;
+import dev.nightjar.server.node.maintenance.CompactionSettings;
 import dev.nightjar.wire.EventLoops;
 import io.netty.channel.EventLoop;
 import java.nio.charset.StandardCharsets;
@@ -93,7 +96,7 @@ public final class ThreeMembers implements AutoCloseable {
     }
 
     /** Waits for a member that leads, other than one that does not count. */
-    MemberId awaitLeader(@Nullable MemberId besides) {
+    public MemberId awaitLeader(@Nullable MemberId besides) {
         while (true) {
             for (Map.Entry<MemberId, Node> each : running.entrySet()) {
                 if (!each.getKey().equals(besides) && each.getValue().status().leading()) {

@@ -13,6 +13,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.server.node.proposal.PendingWrite;
 import io.netty.channel.EventLoop;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;

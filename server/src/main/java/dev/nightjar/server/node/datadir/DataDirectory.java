@@ -1,0 +1,322 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.datadir;
+
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.storage.OwnerOnlyFiles;
+import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The files of a member:
+ *
+ * <pre>
+ *   wal/     the consensus log, unless --wal-dir names another directory
+ *   store/   the keys: segments
+ *   snap/    consensus snapshots: hard links
+ *   reserve  room for the day when the disk is full
+ *   fixtures certificates that were made for ports without one
+ *   LOCK     held for as long as a process uses the directory
+ *   format   the version of this layout, and whose files these are
+ *   owner    ties log, store and snapshots to this directory, see {@link Ownership}
+ *   peers    what this member knows of its own and its peers' runs, see {@link PeerLedger}
+ *   founding there while the files of a new member are made, see {@link MemberInitializer}
+ * </pre>
+ *
+ * <p>A directory that holds anything else is not touched. Used by the thread that starts or stops the server.
+ */
+public final class DataDirectory implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
+    private static final Pattern VERSION = Pattern.compile("nightjar (\\d+)\n");
+    private static final Pattern FORMAT =
+            Pattern.compile("nightjar 1\ncluster ([0-9a-f]{1,16})\nmember ([0-9a-f]{1,16})\n");
+    /** Names that a refusal tells: enough to know the place by, and a line that can be read. */
+    private static final int NAMES_TOLD = 5;
+
+    private static final String FORMAT_TEMPORARY = "format.tmp";
+    private static final Set<String> TEMPORARY_NAMES =
+            Set.of(FORMAT_TEMPORARY, OwnerFile.NAME + ".tmp", PeerLedger.NAME + ".tmp");
+    static final String FORMAT_FILE = "format";
+    static final String LOCK = "LOCK";
+    static final String WAL = "wal";
+    static final String STORE = "store";
+    static final String SNAP = "snap";
+    static final String RESERVE = "reserve";
+    static final String FOUNDING = "founding";
+    private static final String FIXTURES = "fixtures";
+
+    /** In the root of a fresh volume, which is often mounted right at the data directory. */
+    static final String FILE_SYSTEMS_OWN = "lost+found";
+
+    private static final Set<String> OWN_NAMES = Set.of(
+            WAL,
+            STORE,
+            SNAP,
+            RESERVE,
+            FOUNDING,
+            FIXTURES,
+            LOCK,
+            FORMAT_FILE,
+            FILE_SYSTEMS_OWN,
+            OwnerFile.NAME,
+            PeerLedger.NAME);
+
+    private final Path root;
+    private final Identity identity;
+    private final DirectoryLock lock;
+    private final Ownership ownership;
+
+    private DataDirectory(Path root, Identity identity, DirectoryLock lock, Ownership ownership) {
+        this.ownership = ownership;
+        this.root = root;
+        this.identity = identity;
+        this.lock = lock;
+    }
+
+    /**
+     * Takes a directory, creating it if needed.
+     *
+     * @param logDirectory {@code --wal-dir}, or null for the default
+     * @param whenFresh who the member is if the directory is new
+     * @throws UnusableFilesException if it belongs to something else or is in use
+     */
+    static DataDirectory open(Path root, @Nullable Path logDirectory, Identity whenFresh)
+            throws UnusableFilesException {
+        try {
+            create(root);
+            refuseForeign(root, namesBesideLog(root, logDirectory));
+            DirectoryLock lock = lock(root);
+            try {
+                return open(root, logDirectory, whenFresh, lock);
+            } catch (IOException | UnusableFilesException | RuntimeException e) {
+                lock.close();
+                throw e;
+            }
+        } catch (IOException e) {
+            throw new UnusableFilesException("cannot use the data directory " + root + ": " + e, e);
+        }
+    }
+
+    /** Makes the directory, for its owner only, if there is none. */
+    static void create(Path root) throws IOException {
+        if (!Files.exists(root)) {
+            OwnerOnlyFiles.createDirectories(root);
+        }
+    }
+
+    private static DataDirectory open(Path root, @Nullable Path logDirectory, Identity whenFresh, DirectoryLock lock)
+            throws IOException, UnusableFilesException {
+        if (!Files.exists(root.resolve(FORMAT_FILE))) {
+            Ownership.requireUnused(root, logDirectory);
+            writeFormat(root, whenFresh);
+        }
+        warnOfStrangers(root, namesBesideLog(root, logDirectory));
+        Identity identity = readFormat(root);
+        Ownership ownership = Ownership.acquire(root, logDirectory, identity);
+        restrictExisting(root, ownership.wal());
+        return new DataDirectory(root, identity, lock, ownership);
+    }
+
+    /**
+     * Makes files owner-only that an earlier version, or a copy, left accessible to others. The data directory,
+     * {@code --wal-dir} and the target of a link belong to the operator and keep their modes.
+     */
+    private static void restrictExisting(Path root, Path wal) {
+        IOException failure = null;
+        try {
+            restrictChildren(wal);
+        } catch (IOException e) {
+            failure = e;
+        }
+        for (String name : OWN_NAMES) {
+            Path entry = root.resolve(name);
+            try {
+                if (Files.exists(entry)) {
+                    restrictTree(entry);
+                }
+            } catch (IOException e) {
+                failure = e;
+            }
+        }
+        if (failure != null) {
+            LOG.atWarn()
+                    .addKeyValue("data-dir", root)
+                    .addKeyValue("error", failure.toString())
+                    .log("cannot make data files owner-only");
+        }
+    }
+
+    private static void restrictTree(Path path) throws IOException {
+        if (path.endsWith(FILE_SYSTEMS_OWN)) {
+            return;
+        }
+        OwnerOnlyFiles.restrict(path);
+        if (Files.isDirectory(path)) {
+            restrictChildren(path);
+        }
+    }
+
+    private static void restrictChildren(Path directory) throws IOException {
+        for (String name : names(directory)) {
+            Path child = directory.resolve(name);
+            if (!Files.isSymbolicLink(child)) {
+                restrictTree(child);
+            }
+        }
+    }
+
+    static DirectoryLock lock(Path root) throws IOException, UnusableFilesException {
+        return DirectoryLock.acquire(root, "data", "");
+    }
+
+    static void refuseForeign(Path root, Set<String> names) throws UnusableFilesException {
+        if (names.contains(FORMAT_FILE)) {
+            return;
+        }
+        Set<String> foreign = new TreeSet<>(names);
+        foreign.removeAll(Set.of(LOCK, FIXTURES, FILE_SYSTEMS_OWN));
+        if (foreign.contains("member")) {
+            throw new UnusableFilesException("the data directory " + root
+                    + " belongs to an etcd server. To take its data over, stop etcd and make another directory: "
+                    + "nightjar snapshot restore " + root.resolve("member/snap/db")
+                    + " --skip-hash-check --data-dir=DIRECTORY");
+        }
+        if (!foreign.isEmpty() && OWN_NAMES.containsAll(foreign)) {
+            throw new UnusableFilesException("the data directory " + root
+                    + " is not complete: a restore into it was cut off. Remove it and restore again");
+        }
+        if (!foreign.isEmpty()) {
+            throw new UnusableFilesException(
+                    "the data directory " + root + " is not empty and not Nightjar's: it holds " + someOf(foreign));
+        }
+    }
+
+    private static String someOf(Set<String> names) {
+        String some = names.stream().limit(NAMES_TOLD).collect(Collectors.joining(", "));
+        return names.size() <= NAMES_TOLD ? some : some + " and " + (names.size() - NAMES_TOLD) + " more";
+    }
+
+    /** Makes the directory a member's, durably. */
+    static void writeFormat(Path root, Identity identity) throws IOException {
+        String text = "nightjar 1\ncluster " + Long.toHexString(identity.clusterId()) + "\nmember "
+                + identity.memberId() + "\n";
+        Path temporary = root.resolve(FORMAT_TEMPORARY);
+        try (FileChannel channel = OwnerOnlyFiles.open(
+                temporary, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
+            ByteBuffer bytes = StandardCharsets.US_ASCII.encode(text);
+            while (bytes.hasRemaining()) {
+                channel.write(bytes);
+            }
+            channel.force(true);
+        }
+        Files.move(temporary, root.resolve(FORMAT_FILE), StandardCopyOption.ATOMIC_MOVE);
+        sync(root);
+    }
+
+    static void sync(Path directory) throws IOException {
+        try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
+            channel.force(true);
+        }
+    }
+
+    static Identity readFormat(Path root) throws IOException, UnusableFilesException {
+        Path file = root.resolve(FORMAT_FILE);
+        String text = Files.readString(file, StandardCharsets.ISO_8859_1);
+        Matcher matcher = FORMAT.matcher(text);
+        Matcher version = VERSION.matcher(text);
+        if (version.lookingAt() && !version.group(1).equals("1")) {
+            throw new UnusableFilesException(
+                    file + " has format " + version.group(1) + "; this version reads format 1 only");
+        }
+        if (!matcher.matches()) {
+            throw new UnusableFilesException(file + " is not of a form that this version knows: it begins with \""
+                    + text.lines().findFirst().orElse("") + "\"");
+        }
+        return new Identity(Long.parseUnsignedLong(matcher.group(1), 16), MemberId.parse(matcher.group(2)));
+    }
+
+    private static void warnOfStrangers(Path root, Set<String> names) {
+        for (String name : names) {
+            if (!OWN_NAMES.contains(name)) {
+                LOG.atWarn()
+                        .addKeyValue("filename", name)
+                        .addKeyValue("data-dir", root)
+                        .log("found invalid file under data directory");
+            }
+        }
+    }
+
+    /** The entries of a data directory, without a {@code --wal-dir} that is inside it. */
+    static Set<String> namesBesideLog(Path root, @Nullable Path logDirectory) throws IOException {
+        Set<String> names = names(root);
+        if (logDirectory != null) {
+            Path log = logDirectory.toAbsolutePath().normalize();
+            names.removeIf(
+                    name -> log.startsWith(root.resolve(name).toAbsolutePath().normalize()));
+        }
+        return names;
+    }
+
+    static Set<String> names(Path root) throws IOException {
+        try (Stream<Path> entries = Files.list(root)) {
+            return entries.map(entry -> entry.getFileName().toString())
+                    .filter(name -> !TEMPORARY_NAMES.contains(name))
+                    .collect(Collectors.toCollection(TreeSet::new));
+        }
+    }
+
+    /** Who the member is whose files these are. */
+    public Identity identity() {
+        return identity;
+    }
+
+    public Path wal() {
+        return ownership.wal();
+    }
+
+    Ownership ownership() {
+        return ownership;
+    }
+
+    Path root() {
+        return root;
+    }
+
+    Path store() {
+        return root.resolve(STORE);
+    }
+
+    public Path snapshots() {
+        return root.resolve(SNAP);
+    }
+
+    Path reserve() {
+        return root.resolve(RESERVE);
+    }
+
+    /** Gives the directory free. */
+    @Override
+    public void close() throws IOException {
+        try (lock) {
+            ownership.close();
+        }
+    }
+}

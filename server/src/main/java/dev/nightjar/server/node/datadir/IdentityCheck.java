@@ -1,0 +1,225 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.datadir;
+
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.cluster.MemberRegistry;
+import dev.nightjar.server.node.datadir.PeerHello.Run;
+import dev.nightjar.server.node.datadir.PeerHello.TermStart;
+import dev.nightjar.server.peer.Handshake;
+import dev.nightjar.server.peer.PeerException;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps a member that lost its data from voting or acknowledging entries. Thread-safe.
+ *
+ * <p>Such a member cannot notice the loss itself, so its peers remember it. Both ends of every connection exchange a
+ * {@link PeerHello} before any request, and record a new peer durably before they use the connection. This needs
+ * neither a leader nor a current log. A member stops if a peer knows it under another incarnation (its directory was
+ * wiped) or from a run that its {@link PeerLedger} lacks (its directory is an older copy). There are two exceptions:
+ *
+ * <ul>
+ *   <li>A member that has never known a leader yields to one that has: it may have met only the wiped successor.
+ *   <li>A cluster restored from a snapshot may reuse its IDs. Its members refuse survivors of the old cluster, and stop
+ *       only if those are a majority before the restored cluster has had a leader.
+ * </ul>
+ *
+ * <p>If no running peer could know of the loss, the history may fork. Members of different branches refuse each other,
+ * and one stops when it meets a branch with a leader, unless it has another leader itself.
+ */
+public final class IdentityCheck implements Handshake {
+    private static final Logger LOG = LoggerFactory.getLogger(IdentityCheck.class);
+
+    /** Anyone on the peer port can claim to be a member. */
+    private static final int MAX_REJECTED = 100;
+
+    private final MemberId self;
+    private final PeerLedger ledger;
+    private final MemberRegistry registry;
+    private final Supplier<@Nullable MemberId> leader;
+    private final Consumer<Throwable> stop;
+
+    // The remaining fields are guarded by this.
+    private final Set<Long> oldClusterMembers = new HashSet<>();
+
+    /** Peers whose rejection has been logged; they retry several times a second. */
+    private final Set<Long> rejected = new HashSet<>();
+
+    /** Completes when every incarnation in the ledger is on disk. */
+    private CompletableFuture<Void> saved = CompletableFuture.completedFuture(null);
+
+    private boolean lost;
+
+    /** @param stop receives the reason if this member must stop */
+    public IdentityCheck(
+            MemberId self,
+            PeerLedger ledger,
+            MemberRegistry registry,
+            Supplier<@Nullable MemberId> leader,
+            Consumer<Throwable> stop) {
+        this.leader = leader;
+        this.self = self;
+        this.ledger = ledger;
+        this.registry = registry;
+        this.stop = stop;
+    }
+
+    /** Records that a leader is known. Must complete before this member publishes itself to the registry. */
+    public CompletableFuture<Void> join() {
+        return ledger.join() ? ledger.saveAsync() : CompletableFuture.completedFuture(null);
+    }
+
+    @Override
+    public ByteBuffer hello() {
+        return ownHello().encode();
+    }
+
+    private PeerHello ownHello() {
+        ledger.forget(registry.removed().keySet());
+        PeerHello hello = ledger.view(leader.get() != null);
+        for (Member member : registry.all()) {
+            if (member.getClientURLsCount() > 0) {
+                hello.runs().putIfAbsent(member.getID(), Run.UNKNOWN);
+            }
+        }
+        hello.runs().put(self.value(), ledger.currentRun());
+        return hello;
+    }
+
+    @Override
+    public synchronized CompletableFuture<Void> verify(MemberId peer, ByteBuffer hello, boolean confirmed)
+            throws PeerException {
+        if (lost) {
+            throw refusal("member " + self + " has lost its data");
+        }
+        if (!hello.hasRemaining()) {
+            return CompletableFuture.completedFuture(null); // an earlier version
+        }
+        PeerHello theirs = decode(peer, hello);
+        PeerHello ours = ownHello();
+        checkSelf(peer, ours, theirs);
+        if (isReplaced(peer, theirs, ours)) {
+            throw warn(peer, "member " + peer + " has another data directory than before");
+        }
+        TermStart fork = ours.conflictWith(theirs);
+        if (fork != null) {
+            String finding = "members " + self + " and " + peer + " applied different entries in term " + fork.term()
+                    + ": they have different histories";
+            // The term may have been replayed only after an earlier connection to the other branch was accepted.
+            boolean outvoted = !ours.hasLeader() || peer.equals(leader.get());
+            throw theirs.hasLeader() && outvoted ? stop(finding) : warn(peer, finding);
+        }
+        rejected.remove(peer.value());
+        record(peer, ours, theirs, confirmed);
+        return saved;
+    }
+
+    private static PeerHello decode(MemberId peer, ByteBuffer bytes) throws PeerException {
+        try {
+            PeerHello hello = PeerHello.decode(bytes);
+            if (hello.runs().getOrDefault(peer.value(), Run.UNKNOWN).incarnation() == 0) {
+                throw refusal("the hello does not name its sender");
+            }
+            return hello;
+        } catch (BufferUnderflowException e) {
+            throw new PeerException(PeerException.Reason.REFUSED, "the hello is truncated", e);
+        }
+    }
+
+    /** Whether a witness knows a member from a data directory other than the one that it has now. */
+    private static boolean isReplaced(MemberId member, PeerHello ofMember, PeerHello ofWitness) {
+        Run known = ofWitness.runs().get(member.value());
+        Run actual = ofMember.runs().getOrDefault(member.value(), Run.UNKNOWN);
+        if (known == null || known.incarnation() == actual.incarnation()) {
+            return false;
+        }
+        return !ofMember.joined() || (known.incarnation() != 0 && ofWitness.joined());
+    }
+
+    private void checkSelf(MemberId peer, PeerHello ours, PeerHello theirs) throws PeerException {
+        if (isReplaced(self, ours, theirs)) {
+            if (ledger.isRestored() && (ours.joined() || !isOutvotedWith(peer))) {
+                throw warn(peer, "member " + peer + " was not restored from the snapshot");
+            }
+            throw stop("member " + self + " has already been bootstrapped: member " + peer
+                    + " knows it from another data directory");
+        }
+        Run known = theirs.runs().get(self.value());
+        if (known != null && known.incarnation() == ledger.currentRun().incarnation() && !ledger.includes(known)) {
+            ledger.discardRun(); // otherwise a restart loop would push the evidence out of the ledger
+            throw stop("the data directory of member " + self + " is an outdated copy: member " + peer
+                    + " knows a later start of it");
+        }
+    }
+
+    private boolean isOutvotedWith(MemberId peer) {
+        List<Member> members = registry.all();
+        if (members.stream().anyMatch(member -> member.getID() == peer.value())) {
+            oldClusterMembers.add(peer.value());
+        }
+        return 2 * oldClusterMembers.size() >= members.size();
+    }
+
+    /**
+     * Adopts the peer's run and what it knows of third members. A later run of a known peer is taken only if confirmed:
+     * neither an outdated copy nor a copy started at another address may replace what is known of the original.
+     */
+    private void record(MemberId peer, PeerHello ours, PeerHello theirs, boolean confirmed) {
+        boolean newIncarnation = false;
+        boolean newRun = false;
+        for (Map.Entry<Long, Run> entry : theirs.runs().entrySet()) {
+            long member = entry.getKey();
+            Run run = entry.getValue();
+            boolean firstHand = member == peer.value();
+            if (member == self.value() || run.incarnation() == 0 || !(firstHand || theirs.joined())) {
+                continue;
+            }
+            long known = ours.runs().getOrDefault(member, Run.UNKNOWN).incarnation();
+            if (known == 0 || (known != run.incarnation() && !ours.joined())) {
+                newIncarnation |= !registry.removed().containsKey(member) && ledger.put(member, run);
+            } else if (firstHand && confirmed) {
+                newRun = ledger.put(member, run);
+            }
+        }
+        if (newIncarnation) {
+            saved = ledger.saveAsync();
+        } else if (newRun) {
+            var _ = ledger.saveAsync(); // not awaited: a hung disk must not keep a member from reconnecting
+        }
+    }
+
+    private PeerException stop(String finding) {
+        lost = true;
+        var _ = ledger.saveAsync().whenComplete((_, _) -> stop.accept(new MemberLostException(finding, null)));
+        return refusal(finding);
+    }
+
+    private PeerException warn(MemberId peer, String finding) {
+        if (rejected.size() < MAX_REJECTED && rejected.add(peer.value())) {
+            LOG.atWarn()
+                    .addKeyValue("local-member-id", self.toString())
+                    .addKeyValue("remote-peer-id", peer.toString())
+                    .addKeyValue("error", MemberLostException.withInstructions(finding))
+                    .log("rejected peer with lost or foreign data");
+        }
+        return refusal(finding);
+    }
+
+    private static PeerException refusal(String reason) {
+        return new PeerException(PeerException.Reason.REFUSED, reason, null);
+    }
+}

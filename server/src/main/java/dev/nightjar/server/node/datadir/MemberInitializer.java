@@ -1,0 +1,259 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.datadir;
+
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.consensus.ConsensusConfig;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.jraft.RaftFiles;
+import dev.nightjar.consensus.log.DiskFiles;
+import dev.nightjar.core.apply.CommandCodec;
+import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.MemberChange;
+import dev.nightjar.core.apply.Registries;
+import dev.nightjar.core.auth.Caller;
+import dev.nightjar.core.auth.LoginObserver;
+import dev.nightjar.core.backup.RestoredState;
+import dev.nightjar.core.backup.StoreRestore;
+import dev.nightjar.core.lease.LeaseTable;
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.storage.FileSystem;
+import dev.nightjar.core.storage.OwnerOnlyFiles;
+import dev.nightjar.core.storage.SegmentLog;
+import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Prepares a member's data directory before the server starts: for a new cluster, for a cluster restored from a backup,
+ * or for {@code --force-new-cluster}.
+ *
+ * <p>The {@code format} file is written last, so a server never starts on a partly initialized directory. Not
+ * thread-safe.
+ */
+public final class MemberInitializer {
+    private static final Logger LOG = LoggerFactory.getLogger(MemberInitializer.class);
+
+    private final Path root;
+    private final @Nullable Path logDirectory;
+    private final Identity identity;
+    private final List<Member> members;
+
+    /** The revision and the number of keys of a restored store. */
+    public record Restored(long revision, long keys) {}
+
+    /**
+     * @param root the data directory
+     * @param logDirectory {@code --wal-dir}, or null for the default
+     * @param members all members of the new cluster, including this one
+     */
+    public MemberInitializer(Path root, @Nullable Path logDirectory, Identity identity, List<Member> members) {
+        this.root = root;
+        this.logDirectory = logDirectory;
+        this.identity = identity;
+        this.members = List.copyOf(members);
+    }
+
+    /**
+     * Creates the files of an initial member of a new cluster, so that the membership is known from the first entry on.
+     * A marker file exists meanwhile; if an interrupted attempt has left it behind, that attempt's files are discarded.
+     *
+     * @throws UnusableFilesException if the directory holds anything else
+     */
+    public void bootstrap() throws UnusableFilesException {
+        try {
+            DataDirectory.create(root);
+            try (DirectoryLock _ = DataDirectory.lock(root)) {
+                beginBootstrap();
+                Ownership.requireUnused(root, logDirectory);
+                try (Ownership ownership = Ownership.acquire(root, logDirectory, identity)) {
+                    var _ = writeInitialState(ownership, null, 0);
+                }
+                DataDirectory.writeFormat(root, identity);
+                Files.delete(root.resolve(DataDirectory.FOUNDING));
+            }
+        } catch (IOException e) {
+            throw new UnusableFilesException("cannot use the data directory " + root + ": " + e, e);
+        }
+    }
+
+    private void beginBootstrap() throws IOException, UnusableFilesException {
+        Set<String> names = DataDirectory.namesBesideLog(root, logDirectory);
+        if (names.contains(DataDirectory.FORMAT_FILE)) {
+            throw new UnusableFilesException("the data directory " + root + " is already initialized");
+        }
+        if (!names.contains(DataDirectory.FOUNDING)) {
+            DataDirectory.refuseForeign(root, names);
+            OwnerOnlyFiles.createFile(root.resolve(DataDirectory.FOUNDING));
+            DataDirectory.sync(root);
+            return;
+        }
+        OwnerFile owner = OwnerFile.read(root);
+        if (owner != null && logDirectory != null) {
+            OwnerFile logOwner = OwnerFile.read(logDirectory);
+            if (logOwner != null && logOwner.isSameOwner(owner)) {
+                deleteContents(logDirectory.toRealPath());
+            }
+        }
+        for (String name : List.of(DataDirectory.STORE, DataDirectory.SNAP, DataDirectory.WAL)) {
+            Path directory = root.resolve(name);
+            if (Files.exists(directory)) {
+                deleteContents(directory.toRealPath());
+            }
+        }
+        Files.deleteIfExists(root.resolve(OwnerFile.NAME));
+    }
+
+    /**
+     * Creates the member's files from a backup. If that fails, the files created so far are deleted.
+     *
+     * @param revisionBump see {@link StoreRestore#writeHistory}
+     * @throws UnusableFilesException if the data directory or the log directory is not empty
+     */
+    public Restored restore(StoreRestore backup, long revisionBump) throws IOException, UnusableFilesException {
+        requireEmpty();
+        DataDirectory.create(root);
+        boolean ownsLog = false;
+        boolean needsCleanup = false;
+        try (DirectoryLock _ = DataDirectory.lock(root)) {
+            requireEmpty(); // a concurrent restore may have finished meanwhile
+            Ownership.requireUnused(root, logDirectory);
+            needsCleanup = true; // not earlier: files that exist before this point are not ours to delete
+            Restored restored;
+            try (Ownership ownership = Ownership.acquire(root, logDirectory, identity)) {
+                ownsLog = true;
+                restored = writeInitialState(ownership, backup, revisionBump);
+                PeerLedger.createRestored(DiskFiles.at(root));
+            }
+            DataDirectory.writeFormat(root, identity);
+            needsCleanup = false;
+            return restored;
+        } finally {
+            if (needsCleanup) {
+                deleteContents(root);
+                if (ownsLog && logDirectory != null) {
+                    deleteContents(logDirectory);
+                }
+            }
+        }
+    }
+
+    private void requireEmpty() throws UnusableFilesException {
+        String message = "data-dir \"" + root + "\" not empty or could not be read";
+        Set<String> allowed = Set.of(DataDirectory.FILE_SYSTEMS_OWN, DataDirectory.LOCK);
+        try {
+            if (Files.exists(root) && !allowed.containsAll(DataDirectory.namesBesideLog(root, logDirectory))) {
+                throw new UnusableFilesException(message);
+            }
+        } catch (IOException e) {
+            throw new UnusableFilesException(message, e);
+        }
+    }
+
+    /** Writes the store, the log and a Raft snapshot. Their content is the same on all initial members. */
+    private Restored writeInitialState(Ownership ownership, @Nullable StoreRestore backup, long revisionBump)
+            throws IOException {
+        ownership.record(DiskFiles::at);
+        try (ExecutorService syncExecutor = Executors.newSingleThreadExecutor(
+                Thread.ofPlatform().daemon().name("nightjar-restore").factory())) {
+            SegmentLog.Options options = new SegmentLog.Options(
+                    FileSystem.real(),
+                    root.resolve(DataDirectory.STORE),
+                    SegmentLog.SEGMENT_BYTES,
+                    ThreadLocalRandom.current().nextLong(),
+                    syncExecutor);
+            if (backup != null) {
+                backup.writeHistory(SegmentLog.open(options), revisionBump);
+            }
+            LeaseTable leases = new LeaseTable();
+            try (MvccStore store = MvccStore.open(SegmentLog.open(options), syncExecutor, leases)) {
+                RestoredState state = new RestoredState(
+                        store,
+                        new Registries(store, leases, LoginObserver.NONE),
+                        RaftFiles.BOOTSTRAP_INDEX,
+                        RaftFiles.BOOTSTRAP_TERM);
+                if (backup != null) {
+                    backup.writeRest(state);
+                }
+                members.forEach(state::member);
+                state.commit();
+                store.cut();
+                List<MemberId> voters = members.stream()
+                        .map(member -> new MemberId(member.getID()))
+                        .toList();
+                RaftFiles.bootstrap(
+                        ConsensusConfig.of(
+                                identity.memberId(),
+                                voters,
+                                ownership.wal(),
+                                root.resolve(DataDirectory.SNAP),
+                                System::nanoTime),
+                        store::checkpoint);
+                return new Restored(store.publishedRevision(), store.keyCount());
+            }
+        }
+    }
+
+    /**
+     * Makes an existing member the only one of its cluster. This replaces the Raft configuration and appends a command
+     * that removes the others from the registry. Idempotent.
+     *
+     * @param logDirectory {@code --wal-dir}, or null for the default
+     */
+    public static void forceNewCluster(Path root, @Nullable Path logDirectory) throws UnusableFilesException {
+        try (DataDirectory directory = DataDirectory.open(root, logDirectory, Identity.read(root))) {
+            if (!Ownership.hasLog(directory.wal())) {
+                return; // the member never joined, or startup will report the missing log
+            }
+            Identity identity = directory.identity();
+            MemberId self = identity.memberId();
+            LOG.atInfo()
+                    .addKeyValue("cluster-id", Long.toHexString(identity.clusterId()))
+                    .addKeyValue("local-member-id", self.toString())
+                    .log("forcing restart member");
+            RaftFiles.forceNewCluster(
+                    ConsensusConfig.of(self, List.of(self), directory.wal(), directory.snapshots(), System::nanoTime),
+                    List.of(keepOnly(self)));
+        } catch (IOException e) {
+            throw new UnusableFilesException("cannot open the log: " + e.getMessage(), e);
+        }
+    }
+
+    private static ByteBuffer keepOnly(MemberId self) {
+        Member member = Member.newBuilder().setID(self.value()).build();
+        byte[] change = new MemberChange(MemberChange.Kind.KEEP_ONLY, member, 0).encode();
+        ByteBuffer entry =
+                ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.bytes(Caller.ANONYMOUS, change));
+        CommandCodec.putEntryHeader(entry, EntryOrigin.NONE, 1);
+        CommandCodec.putCommand(entry, CommandType.MEMBER_CHANGE, Caller.ANONYMOUS, change);
+        return entry.flip();
+    }
+
+    private static void deleteContents(Path directory) throws IOException {
+        if (!Files.isDirectory(directory)) {
+            return;
+        }
+        try (Stream<Path> paths = Files.walk(directory)) {
+            for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
+                if (!path.equals(directory) && !path.endsWith(DataDirectory.FILE_SYSTEMS_OWN)) {
+                    Files.delete(path);
+                }
+            }
+        }
+    }
+}

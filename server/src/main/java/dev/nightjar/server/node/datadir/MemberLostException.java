@@ -1,0 +1,38 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.datadir;
+
+import dev.nightjar.consensus.LogCorruptException;
+import dev.nightjar.consensus.LostStateException;
+import org.jspecify.annotations.Nullable;
+
+/** A member has lost data and must be replaced. The message says what was found and what the operator should do. */
+public final class MemberLostException extends Exception {
+    private static final long serialVersionUID = 1;
+
+    private static final String INSTRUCTIONS = ". A member that lost data must not vote under its old ID. Remove it"
+            + " from the cluster (member remove), empty its data directory and --wal-dir, add it again (member add)"
+            + " and start it with --initial-cluster-state=existing. If the cluster has no quorum without it, restore a"
+            + " snapshot or start an intact member with --force-new-cluster";
+
+    public MemberLostException(String finding, @Nullable Throwable cause) {
+        super(withInstructions(finding), cause);
+    }
+
+    /** Appends the instructions to a finding. */
+    public static String withInstructions(String finding) {
+        return finding + INSTRUCTIONS;
+    }
+
+    /** Wraps a failure of the log if it means that data was lost; returns any other failure unchanged. */
+    public static Throwable explain(Throwable failure) {
+        for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+            if (cause instanceof LostStateException || cause instanceof LogCorruptException) {
+                return new MemberLostException(String.valueOf(failure.getMessage()), failure);
+            }
+        }
+        return failure;
+    }
+}

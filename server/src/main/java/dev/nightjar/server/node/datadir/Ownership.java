@@ -1,0 +1,227 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.datadir;
+
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.log.DiskFiles;
+import dev.nightjar.consensus.log.LogFiles;
+import dev.nightjar.consensus.log.SegmentedLog;
+import dev.nightjar.consensus.log.StateFile;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Verifies that a log, a store and snapshots belong to a data directory, and locks the log. Each has an {@link
+ * OwnerFile}, so the log may be stored anywhere. The data directory's own file is written last: once it exists, a
+ * missing log or snapshot directory was lost. A missing store is rebuilt from those two. Not thread-safe.
+ */
+public final class Ownership implements Closeable {
+    private static final Set<String> NOT_CONTENT =
+            Set.of(DataDirectory.FILE_SYSTEMS_OWN, DataDirectory.LOCK, OwnerFile.NAME);
+
+    private final Path root;
+    private final Path wal;
+    private final OwnerFile owner;
+    private final DirectoryLock logLock;
+
+    private Ownership(Path root, Path wal, OwnerFile owner, DirectoryLock logLock) {
+        this.root = root;
+        this.wal = wal;
+        this.owner = owner;
+        this.logLock = logLock;
+    }
+
+    /**
+     * Verifies the owners and locks the log. Directories without an owner file, new or of an earlier version, pass.
+     *
+     * @param root a data directory that the caller has locked
+     * @param logDirectory {@code --wal-dir}, or null for the default
+     */
+    static Ownership acquire(Path root, @Nullable Path logDirectory, Identity identity)
+            throws IOException, UnusableFilesException {
+        Path wal = logDirectory == null ? root.resolve(DataDirectory.WAL) : logDirectory;
+        OwnerFile recorded = OwnerFile.read(root);
+        OwnerFile logOwner = OwnerFile.read(wal);
+        Path snapshots = root.resolve(DataDirectory.SNAP);
+        // The vote is stored with the snapshots, and is first written after the log was created.
+        if ((recorded != null && logOwner == null)
+                || (!hasLog(wal) && !content(snapshots).isEmpty())) {
+            throw missingLog(wal, recorded);
+        }
+        if (recorded != null && OwnerFile.read(snapshots) == null) {
+            throw lost(snapshots + ", which holds the vote and the snapshots, is missing or not this member's");
+        }
+        OwnerFile known = recorded == null ? logOwner : recorded;
+        long incarnation = known == null ? ThreadLocalRandom.current().nextLong() | 1 : known.incarnation();
+        OwnerFile owner = new OwnerFile(identity, incarnation, "");
+        for (Path part : List.of(root, wal, root.resolve(DataDirectory.STORE), snapshots)) {
+            OwnerFile found = OwnerFile.read(part);
+            if (found != null && !found.isSameOwner(owner)) {
+                throw lost(part + " belongs to " + found.describe() + ", not to " + owner.describe()
+                        + ". Put this member's own files back if they still exist");
+            }
+        }
+        if (logDirectory == null && Files.isSymbolicLink(wal) && hasLog(wal)) {
+            refuseCopiedLink(root, wal, logOwner);
+        }
+        return new Ownership(root, wal, owner, lock(wal));
+    }
+
+    /** Earlier versions linked {@code wal} to {@code --wal-dir}, and a copy of the data directory includes the link. */
+    private static void refuseCopiedLink(Path root, Path link, @Nullable OwnerFile logOwner)
+            throws IOException, UnusableFilesException {
+        if (logOwner == null) {
+            throw new UnusableFilesException(link + " is a link to a log whose owner is not recorded. If this is the"
+                    + " original data directory, start it with --wal-dir=" + link.toRealPath()
+                    + ". If it is a copy, copy that log too and name the copy with --wal-dir");
+        }
+        Path original = Path.of(logOwner.location());
+        OwnerFile originalOwner = OwnerFile.read(original);
+        if (originalOwner != null && originalOwner.isSameOwner(logOwner) && !Files.isSameFile(original, root)) {
+            throw new UnusableFilesException(link + " is a link to the log of the data directory " + original
+                    + ". To start a copy, copy " + link.toRealPath() + " too and name that copy with --wal-dir");
+        }
+    }
+
+    private static DirectoryLock lock(Path wal) throws IOException, UnusableFilesException {
+        var _ = DiskFiles.at(wal); // creates the directory durably
+        return DirectoryLock.acquire(wal, "log", ". Each server needs a --wal-dir of its own");
+    }
+
+    private static UnusableFilesException missingLog(Path wal, @Nullable OwnerFile recorded) {
+        String previous = recorded == null ? "" : " It was last in " + recorded.location() + ".";
+        return lost("the log in " + wal + " is missing." + previous + " If the log is stored elsewhere, name its"
+                + " directory with --wal-dir; a copy of a data directory needs its own copy of the log");
+    }
+
+    private static UnusableFilesException lost(String finding) {
+        return new UnusableFilesException(MemberLostException.withInstructions(finding));
+    }
+
+    /** Refuses a {@code --wal-dir} that a new member cannot use. */
+    static void requireUnused(Path root, @Nullable Path logDirectory) throws IOException, UnusableFilesException {
+        if (logDirectory == null) {
+            return;
+        }
+        if (Files.exists(logDirectory) && Files.isSameFile(root, logDirectory)) {
+            throw new UnusableFilesException("--wal-dir must not be the data directory itself");
+        }
+        if (!content(logDirectory).isEmpty()) {
+            String finding = "the directory " + logDirectory + " cannot take the log of a new member: it is not empty";
+            throw hasLog(logDirectory)
+                    ? lost(finding + ". It holds a log, but " + root + " is not that log's data directory")
+                    : new UnusableFilesException(finding);
+        }
+    }
+
+    /** Whether a directory holds a log, complete or not. */
+    static boolean hasLog(Path wal) throws IOException {
+        return SegmentedLog.existsAmong(content(wal));
+    }
+
+    private static Set<String> content(Path directory) throws IOException {
+        Set<String> names = Files.isDirectory(directory) ? DataDirectory.names(directory) : new TreeSet<>();
+        names.removeAll(NOT_CONTENT);
+        return names;
+    }
+
+    /** Writes the owner files that are missing or outdated. Call it after all checks, before the log is changed. */
+    void record(LogFiles.Disk disk) throws IOException {
+        owner.withLocation(root).write(disk, wal);
+        owner.write(disk, root.resolve(DataDirectory.STORE));
+        owner.write(disk, root.resolve(DataDirectory.SNAP));
+        owner.withLocation(wal).write(disk, root);
+        Path link = root.resolve(DataDirectory.WAL);
+        if (Files.isSymbolicLink(link) && !(Files.exists(link) && Files.isSameFile(link, wal))) {
+            Files.delete(link); // it leads to where the log was before it was moved or copied
+        }
+    }
+
+    /** The directory of the log. */
+    Path wal() {
+        return wal;
+    }
+
+    /** See {@link OwnerFile}; never 0. */
+    long incarnation() {
+        return owner.incarnation();
+    }
+
+    /** Unlocks the log. */
+    @Override
+    public void close() throws IOException {
+        logLock.close();
+    }
+
+    /**
+     * The file {@code owner} in a data directory and in its log, store and snapshot directories.
+     *
+     * @param incarnation random number chosen for a new data directory. Member and cluster IDs derive from flags, so
+     *     they do not distinguish a member from its wiped successor
+     * @param location in the data directory, where the log was last; in the log directory, where the data directory was
+     *     last; otherwise empty. Not part of the identity
+     */
+    public record OwnerFile(Identity identity, long incarnation, String location) {
+        public static final String NAME = "owner";
+
+        private static final int FIXED_BYTES = 3 * Long.BYTES;
+
+        /** Returns null if the directory or the file does not exist. */
+        static @Nullable OwnerFile read(Path directory) throws IOException {
+            if (!Files.exists(directory.resolve(NAME))) {
+                return null;
+            }
+            byte[] content = new StateFile(SegmentedLog.readOnly(directory, _ -> {}), NAME, false).read();
+            if (content == null || content.length < FIXED_BYTES) {
+                throw new IOException(directory.resolve(NAME) + " is too short");
+            }
+            ByteBuffer bytes = ByteBuffer.wrap(content);
+            return new OwnerFile(
+                    new Identity(bytes.getLong(), new MemberId(bytes.getLong())),
+                    bytes.getLong(),
+                    StandardCharsets.UTF_8.decode(bytes).toString());
+        }
+
+        /** Writes the file durably, unless it has this content already. */
+        void write(LogFiles.Disk disk, Path directory) throws IOException {
+            OwnerFile existing = read(directory);
+            if (existing != null && isSameOwner(existing) && location.equals(existing.location)) {
+                return;
+            }
+            byte[] path = location.getBytes(StandardCharsets.UTF_8);
+            new StateFile(disk.open(directory), NAME, true)
+                    .write(ByteBuffer.allocate(FIXED_BYTES + path.length)
+                            .putLong(identity.clusterId())
+                            .putLong(identity.memberId().value())
+                            .putLong(incarnation)
+                            .put(path)
+                            .array());
+        }
+
+        OwnerFile withLocation(Path path) throws IOException {
+            return new OwnerFile(identity, incarnation, path.toRealPath().toString());
+        }
+
+        boolean isSameOwner(OwnerFile other) {
+            return incarnation == other.incarnation
+                    && identity.clusterId() == other.identity.clusterId()
+                    && identity.memberId().value() == other.identity.memberId().value();
+        }
+
+        String describe() {
+            return "member " + identity.memberId() + " of cluster " + Long.toHexString(identity.clusterId())
+                    + " (incarnation " + Long.toHexString(incarnation) + ")";
+        }
+    }
+}

@@ -1,0 +1,188 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.maintenance;
+
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.server.node.proposal.PendingWrite;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Locale;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.spi.LoggingEventBuilder;
+
+/**
+ * Proposes compactions on the leader according to {@code --auto-compaction-mode}, like etcd's {@code v3compactor}.
+ * Confined to the ticker thread.
+ */
+public final class AutoCompaction {
+    private static final Logger LOG = LoggerFactory.getLogger(AutoCompaction.class);
+
+    private final CompactionSettings settings;
+    private final ScheduledExecutorService ticker;
+    private final LongSupplier nanoTime;
+    private final LongSupplier currentRevision;
+    private final BooleanSupplier isLeader;
+    private final Consumer<PendingWrite> proposer;
+    private final String modeName;
+    private final Policy policy;
+    private long lastCompactedRevision;
+    private long lastCompactedNanos;
+
+    public AutoCompaction(
+            CompactionSettings settings,
+            ScheduledExecutorService ticker,
+            LongSupplier nanoTime,
+            LongSupplier currentRevision,
+            BooleanSupplier isLeader,
+            Consumer<PendingWrite> proposer) {
+        this.settings = settings;
+        this.ticker = ticker;
+        this.nanoTime = nanoTime;
+        this.currentRevision = currentRevision;
+        this.isLeader = isLeader;
+        this.proposer = proposer;
+        this.modeName = settings.mode().name().toLowerCase(Locale.ROOT);
+        this.policy = switch (settings.mode()) {
+            case PERIODIC -> new PeriodicPolicy(settings.retention());
+            case REVISION -> new RevisionPolicy();
+        };
+        this.lastCompactedNanos = nanoTime.getAsLong();
+    }
+
+    /** Starts the periodic check, unless the retention is 0. May be called from any thread. */
+    public void start() {
+        if (settings.retention() != 0) {
+            ticker.execute(this::scheduleCheck);
+        }
+    }
+
+    private void scheduleCheck() {
+        policy.sample();
+        try {
+            var _ = ticker.schedule(this::check, policy.checkIntervalNanos(), TimeUnit.NANOSECONDS);
+        } catch (RejectedExecutionException e) {
+            LOG.debug("auto compaction ends because the member is stopping");
+        }
+    }
+
+    private void check() {
+        long revision = isLeader.getAsBoolean() ? policy.dueRevision() : 0;
+        if (revision == 0) {
+            scheduleCheck();
+            return;
+        }
+        long startNanos = nanoTime.getAsLong();
+        withFields(LOG.atInfo(), revision).log("starting auto {} compaction", modeName);
+        byte[] request =
+                CompactionRequest.newBuilder().setRevision(revision).build().toByteArray();
+        proposer.accept(PendingWrite.of(CommandType.COMPACTION, request, ticker, result -> {
+            onResult(revision, result, startNanos);
+            scheduleCheck();
+        }));
+    }
+
+    private void onResult(long revision, Result result, long startNanos) {
+        if (result instanceof Result.Failed(ApiError error) && error != ApiError.COMPACTED) {
+            withFields(LOG.atWarn(), revision)
+                    .addKeyValue("retry-interval", Duration.ofNanos(policy.checkIntervalNanos()))
+                    .addKeyValue("error", error.text())
+                    .log("failed auto {} compaction", modeName);
+            return;
+        }
+        lastCompactedRevision = revision;
+        lastCompactedNanos = nanoTime.getAsLong();
+        withFields(LOG.atInfo(), revision)
+                .addKeyValue("took", Duration.ofNanos(lastCompactedNanos - startNanos))
+                .log("completed auto {} compaction", modeName);
+    }
+
+    private LoggingEventBuilder withFields(LoggingEventBuilder event, long revision) {
+        LoggingEventBuilder withRevision = event.addKeyValue("revision", revision);
+        return switch (settings.mode()) {
+            case PERIODIC -> withRevision.addKeyValue("compact-period", Duration.ofNanos(settings.retention()));
+            case REVISION -> withRevision.addKeyValue("revision-compaction-retention", settings.retention());
+        };
+    }
+
+    private interface Policy {
+        long checkIntervalNanos();
+
+        /** Called at the start of each check interval, on followers too, so that a new leader can continue at once. */
+        default void sample() {}
+
+        /** Returns the revision to compact to now, or 0 for none. */
+        long dueRevision();
+    }
+
+    /**
+     * Compacts to the revision that was current one retention period ago: first after a full period, then once per
+     * period or hour, whichever is shorter. The revision is sampled ten times per compaction interval.
+     */
+    private final class PeriodicPolicy implements Policy {
+        private static final long MAX_INTERVAL_NANOS = TimeUnit.HOURS.toNanos(1);
+        private static final long SAMPLES_PER_INTERVAL = 10;
+
+        /** Keeps a tiny retention from saturating the ticker. */
+        private static final long MIN_SAMPLE_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+
+        private final long retentionNanos;
+        private final long intervalNanos;
+        private final ArrayDeque<Long> samples = new ArrayDeque<>();
+        private boolean first = true;
+
+        PeriodicPolicy(long retentionNanos) {
+            this.retentionNanos = retentionNanos;
+            this.intervalNanos = Math.min(retentionNanos, MAX_INTERVAL_NANOS);
+        }
+
+        @Override
+        public long checkIntervalNanos() {
+            return Math.max(MIN_SAMPLE_NANOS, intervalNanos / SAMPLES_PER_INTERVAL);
+        }
+
+        @Override
+        public void sample() {
+            samples.addLast(currentRevision.getAsLong());
+            if (samples.size() > retentionNanos / checkIntervalNanos() + 1) {
+                samples.removeFirst();
+            }
+        }
+
+        @Override
+        public long dueRevision() {
+            long revision = samples.getFirst();
+            long waitNanos = first ? retentionNanos : intervalNanos;
+            if (nanoTime.getAsLong() - lastCompactedNanos < waitNanos || revision == lastCompactedRevision) {
+                return 0;
+            }
+            first = false;
+            return revision;
+        }
+    }
+
+    /** Compacts every five minutes, keeping a fixed number of revisions. */
+    private final class RevisionPolicy implements Policy {
+        @Override
+        public long checkIntervalNanos() {
+            return TimeUnit.MINUTES.toNanos(5);
+        }
+
+        @Override
+        public long dueRevision() {
+            long revision = currentRevision.getAsLong() - settings.retention();
+            return revision <= 0 || revision == lastCompactedRevision ? 0 : revision;
+        }
+    }
+}

@@ -1,0 +1,238 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.membership;
+
+import static dev.nightjar.server.node.membership.MembershipKeeper.RETRY;
+import static dev.nightjar.server.node.membership.MembershipKeeper.UNKNOWN_OUTCOME;
+
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.TaskRunner;
+import dev.nightjar.consensus.Consensus;
+import dev.nightjar.consensus.ConsensusStatus;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.MemberChange;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.cluster.MemberRegistry;
+import dev.nightjar.server.node.NodeSettings;
+import dev.nightjar.server.node.NodeThreads;
+import dev.nightjar.server.node.proposal.PendingWrite;
+import dev.nightjar.server.peer.PeerException;
+import dev.nightjar.server.peer.PeerNetwork;
+import dev.nightjar.server.peer.PeerQueries;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Carries out clients' membership changes, each on its own thread. Removals and promotions go to the leader's {@link
+ * MembershipKeeper}, again if the leader changes; additions and updates change only the registry. Before a change is
+ * acknowledged, the reachable members apply it. Thread-safe.
+ */
+public final class MembershipRequests {
+    private static final int MAX_REQUESTS = 64;
+
+    /** Between attempts, and between checks for a new leader during one. */
+    private static final long RETRY_MILLIS = 20;
+
+    private final MemberId self;
+    private final Consensus consensus;
+    private final MemberRegistry registry;
+    private final PeerNetwork network;
+    private final PeerQueries queries;
+    private final Function<MemberChange, CompletableFuture<Result>> log;
+    private final TaskRunner tasks;
+    private final MembershipKeeper keeper;
+    private final Duration electionTimeout;
+    private final Duration timeout;
+    private final Semaphore capacity = new Semaphore(MAX_REQUESTS);
+    private volatile boolean closed;
+
+    public MembershipRequests(
+            MemberId self,
+            Consensus consensus,
+            MemberRegistry registry,
+            PeerNetwork network,
+            PeerQueries queries,
+            Consumer<PendingWrite> writes,
+            NodeThreads threads,
+            NodeSettings settings) {
+        this.tasks = threads.tasks();
+        this.self = self;
+        this.consensus = consensus;
+        this.registry = registry;
+        this.network = network;
+        this.queries = queries;
+        this.electionTimeout = settings.timing().election();
+        this.timeout = settings.requestTimeout();
+        this.log = change -> {
+            CompletableFuture<Result> result = new CompletableFuture<>();
+            writes.accept(PendingWrite.of(CommandType.MEMBER_CHANGE, change.encode(), Runnable::run, result::complete));
+            return result;
+        };
+        this.keeper = new MembershipKeeper(
+                self,
+                consensus,
+                registry,
+                this::isConnected,
+                log,
+                threads.named("nightjar-membership"),
+                electionTimeout);
+    }
+
+    /** Starts to serve the requests of other members. */
+    public void serve() {
+        queries.serve(
+                PeerQueries.Topic.VOTER_CHANGE,
+                (_, request) -> CompletableFuture.completedFuture(request)
+                        .thenCompose(bytes -> keeper.change(VoterChange.decode(bytes), timeout))
+                        .thenApply(VoterChange::encodeResult));
+        queries.serve(
+                PeerQueries.Topic.READ_BARRIER,
+                (_, _) -> consensus.readBarrier(timeout).handle((_, failure) -> flag(failure == null)));
+        queries.serve(
+                PeerQueries.Topic.LEARNER,
+                (_, request) -> CompletableFuture.completedFuture(request)
+                        .thenApply(bytes -> flag(keeper.isInSync(new MemberId(bytes.getLong())))));
+    }
+
+    private static ByteBuffer flag(boolean value) {
+        return ByteBuffer.wrap(new byte[] {(byte) (value ? 1 : 0)});
+    }
+
+    /** See {@link MembershipKeeper#tick}. */
+    public void tick() {
+        keeper.tick();
+    }
+
+    /** Completes with {@link Result.MembersChanged} or {@link Result.Failed}. */
+    public CompletableFuture<Result> submit(MemberChange change) {
+        if (!capacity.tryAcquire()) {
+            return CompletableFuture.completedFuture(new Result.Failed(ApiError.TOO_MANY_REQUESTS));
+        }
+        return CompletableFuture.supplyAsync(() -> run(change), tasks).whenComplete((_, _) -> capacity.release());
+    }
+
+    private Result run(MemberChange change) {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        MemberId member = new MemberId(change.member().getID());
+        boolean promote = change.kind() == MemberChange.Kind.PROMOTE;
+        Result result = promote || change.kind() == MemberChange.Kind.REMOVE
+                ? sendToLeader(new VoterChange(member, promote, false), deadline)
+                : log.apply(change).join();
+        if (result instanceof Result.MembersChanged changed) {
+            awaitApplied(changed.members());
+            // Until it has applied its promotion, a member refuses clients instead of making them wait.
+            while (promote && !applied(member).join()) {
+                if (!awaitRetry(deadline)) {
+                    return expired();
+                }
+            }
+        }
+        return result;
+    }
+
+    private Result sendToLeader(VoterChange first, long deadline) {
+        VoterChange change = first;
+        do {
+            Result result = attempt(change, deadline);
+            if (result.equals(UNKNOWN_OUTCOME)) {
+                change = new VoterChange(change.member(), change.promote(), true);
+            } else if (!result.equals(RETRY)) {
+                return result;
+            }
+            if (network.isExpelled()) { // the others do so only after the removal, and may cut off the response
+                return !change.promote() && change.member().equals(self)
+                        ? new Result.MembersChanged(registry.all().stream()
+                                .filter(other -> other.getID() != self.value())
+                                .toList())
+                        : new Result.Failed(ApiError.STOPPED);
+            }
+        } while (awaitRetry(deadline));
+        boolean leaderless = !closed && !change.repeated() && consensus.status().leader() == null;
+        return change.promote() && leaderless ? new Result.Failed(ApiError.NO_LEADER) : expired();
+    }
+
+    /** Results are those of {@link MembershipKeeper#change}. */
+    private Result attempt(VoterChange change, long deadline) {
+        ConsensusStatus status = consensus.status();
+        MemberId leader = status.leader();
+        if (leader == null) {
+            return RETRY;
+        }
+        CompletableFuture<Result> response = status.leading()
+                ? keeper.change(change, timeout)
+                : queries.ask(leader, PeerQueries.Topic.VOTER_CHANGE, change.encode(), timeout)
+                        .handle((bytes, failure) -> bytes == null ? failed(failure) : VoterChange.decodeResult(bytes));
+        while (!response.isDone() && !closed && System.nanoTime() - deadline < 0 && !isReplaced(leader)) {
+            var _ = tasks.orTimeout(response.copy(), Duration.ofMillis(RETRY_MILLIS))
+                    .exceptionally(_ -> UNKNOWN_OUTCOME)
+                    .join();
+        }
+        return response.getNow(UNKNOWN_OUTCOME);
+    }
+
+    private boolean isReplaced(MemberId leader) {
+        MemberId current = consensus.status().leader();
+        return current != null && !current.equals(leader);
+    }
+
+    private static Result failed(@Nullable Throwable failure) {
+        return reasonOf(failure) == PeerException.Reason.UNREACHABLE ? RETRY : UNKNOWN_OUTCOME;
+    }
+
+    private static PeerException.@Nullable Reason reasonOf(@Nullable Throwable failure) {
+        Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+        return cause instanceof PeerException e ? e.reason() : null;
+    }
+
+    /** Serializable member lists and joining members read a member's local state. One that hangs is not waited for. */
+    private void awaitApplied(List<Member> members) {
+        CompletableFuture<?>[] barriers = members.stream()
+                .filter(member -> !member.getName().isEmpty())
+                .map(member -> applied(new MemberId(member.getID())))
+                .toArray(CompletableFuture<?>[]::new);
+        var _ = tasks.orTimeout(CompletableFuture.allOf(barriers), electionTimeout)
+                .handle((_, _) -> true)
+                .join();
+    }
+
+    /** Whether a member has passed a read barrier. One that refuses is stopping, or too old to know the query. */
+    private CompletableFuture<Boolean> applied(MemberId member) {
+        return member.equals(self)
+                ? consensus.readBarrier(timeout).handle((_, failure) -> failure == null)
+                : queries.ask(member, PeerQueries.Topic.READ_BARRIER, ByteBuffer.allocate(0), timeout)
+                        .handle((response, failure) -> response == null
+                                ? reasonOf(failure) == PeerException.Reason.REFUSED
+                                : response.get() == 1);
+    }
+
+    private boolean isConnected(MemberId member) {
+        return network.connectedSinceNanos(member) != 0;
+    }
+
+    private boolean awaitRetry(long deadline) {
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS));
+        return !closed && System.nanoTime() - deadline < 0;
+    }
+
+    private Result expired() {
+        return new Result.Failed(closed ? ApiError.STOPPED : ApiError.TIMEOUT);
+    }
+
+    /** Fails the requests that are waiting for a leader. */
+    public void close() {
+        closed = true;
+    }
+}

@@ -1,0 +1,215 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.datadir;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.log.DiskFiles;
+import dev.nightjar.core.cluster.MemberRegistry;
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.server.TestStore;
+import dev.nightjar.server.peer.Handshake;
+import dev.nightjar.server.peer.PeerException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+@Timeout(60)
+final class IdentityCheckTest {
+    private static final MemberId A = new MemberId(1);
+    private static final MemberId B = new MemberId(2);
+    private static final MemberId C = new MemberId(3);
+
+    @TempDir
+    Path directory;
+
+    private final List<PeerLedger> ledgers = new ArrayList<>();
+    private final Map<MemberId, MemberId> leaders = new HashMap<>();
+    private MvccStore store;
+    private MemberRegistry registry;
+
+    private record Peer(MemberId id, IdentityCheck check, CompletableFuture<Throwable> stopped) {
+        Peer joined() {
+            check.join().join();
+            return this;
+        }
+    }
+
+    @BeforeEach
+    void open() throws IOException {
+        store = TestStore.open(directory);
+        registry = new MemberRegistry(store);
+        List.of(A, B, C)
+                .forEach(
+                        id -> registry.set(Member.newBuilder().setID(id.value()).build()));
+    }
+
+    @AfterEach
+    void close() throws IOException {
+        ledgers.forEach(PeerLedger::close);
+        store.close();
+    }
+
+    /** Starts a member on the data directory of that name. */
+    private Peer start(MemberId id, String name, boolean upgraded) throws IOException {
+        PeerLedger ledger = PeerLedger.open(DiskFiles.at(directory.resolve(name)), name.hashCode(), upgraded);
+        ledgers.add(ledger);
+        CompletableFuture<Throwable> stopped = new CompletableFuture<>();
+        return new Peer(id, new IdentityCheck(id, ledger, registry, () -> leaders.get(id), stopped::complete), stopped);
+    }
+
+    private Peer start(MemberId id, String name) throws IOException {
+        return start(id, name, false);
+    }
+
+    private Peer restore(MemberId id, String name) throws IOException {
+        PeerLedger.createRestored(DiskFiles.at(directory.resolve(name)));
+        return start(id, name);
+    }
+
+    private static void dial(Peer from, Peer to) throws PeerException {
+        to.check.verify(from.id, from.check.hello(), false).join();
+        from.check.verify(to.id, to.check.hello(), true).join();
+    }
+
+    private static void assertBothRefuse(Peer one, Peer other) {
+        assertThatThrownBy(() ->
+                        one.check.verify(other.id, other.check.hello(), false).join())
+                .isInstanceOf(PeerException.class);
+        assertThatThrownBy(() ->
+                        other.check.verify(one.id, one.check.hello(), true).join())
+                .isInstanceOf(PeerException.class);
+    }
+
+    private static void assertStops(Peer member, String finding) {
+        assertThat(member.stopped.join()).hasMessageContainingAll(finding, "member remove", "member add");
+    }
+
+    @Test
+    void a_peer_that_only_heard_of_a_member_detects_its_wipe_after_a_restart() throws Exception {
+        Peer a = start(A, "a").joined();
+        dial(start(B, "b"), a);
+        dial(start(C, "c"), a);
+        Peer wiped = start(B, "wiped");
+
+        assertBothRefuse(start(C, "c"), wiped);
+
+        assertStops(wiped, "has already been bootstrapped");
+        dial(start(B, "b"), start(C, "c"));
+    }
+
+    @Test
+    void an_upgraded_peer_detects_a_wipe_from_its_registry() throws Exception {
+        registry.set(
+                Member.newBuilder().setID(B.value()).addClientURLs("http://b:1").build());
+        Peer upgraded = start(C, "c", true);
+        Peer wiped = start(B, "wiped");
+
+        assertBothRefuse(upgraded, wiped);
+
+        assertStops(wiped, "has already been bootstrapped");
+        dial(start(B, "b", true), upgraded);
+        assertThat(upgraded.check.verify(A, Handshake.NONE.hello(), true)).isCompleted();
+    }
+
+    @Test
+    void a_new_peer_that_met_only_the_wiped_member_accepts_the_real_one() throws Exception {
+        Peer real = start(B, "b").joined();
+        Peer fresh = start(C, "c");
+        dial(fresh, start(B, "wiped"));
+
+        dial(fresh, real);
+
+        dial(fresh.joined(), real);
+    }
+
+    @Test
+    void an_outdated_copy_is_detected_however_often_it_restarts() throws Exception {
+        Peer a = start(A, "a");
+        dial(a, start(B, "b"));
+        Path file = directory.resolve("b").resolve(PeerLedger.NAME);
+        byte[] backup = Files.readAllBytes(file);
+        dial(a, start(B, "b"));
+        Files.write(file, backup);
+        var _ = start(B, "b");
+        Peer outdated = start(B, "b");
+
+        assertThatThrownBy(() -> dial(a, outdated)).isInstanceOf(PeerException.class);
+
+        assertStops(outdated, "outdated copy");
+    }
+
+    @Test
+    void a_copy_started_at_another_address_does_not_outdate_the_original() throws Exception {
+        Peer a = start(A, "a");
+        Peer original = start(B, "b");
+        dial(a, original);
+
+        dial(start(B, "b"), a);
+
+        dial(a, original);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void of_two_members_with_different_entries_in_one_term_the_one_without_its_own_leader_stops(
+            boolean followsOtherBranch) throws Exception {
+        Peer a = start(A, "a");
+        ledgers.getLast().termStarted(new PeerHello.TermStart(2, 3, 111));
+        Peer c = start(C, "c");
+        ledgers.getLast().termStarted(new PeerHello.TermStart(2, 3, 222));
+        assertBothRefuse(a, c);
+        leaders.put(C, C);
+        if (followsOtherBranch) {
+            leaders.put(A, C);
+        }
+
+        assertBothRefuse(a, c);
+
+        assertStops(a, "different histories");
+        dial(start(B, "b"), c);
+    }
+
+    @Test
+    void a_restored_member_stops_only_if_the_old_cluster_still_has_a_majority() throws Exception {
+        Peer a = start(A, "a").joined();
+        Peer c = start(C, "c");
+        dial(start(B, "b"), a);
+        dial(c, a);
+        Peer restored = restore(B, "restored");
+
+        assertBothRefuse(a, restored);
+        dial(restored, restore(C, "restored too"));
+        assertBothRefuse(c, restored);
+
+        assertStops(restored, "has already been bootstrapped");
+    }
+
+    @Test
+    void a_malformed_hello_is_refused() throws Exception {
+        IdentityCheck check = start(A, "a").check;
+        for (int bytes : List.of(3, 20)) {
+            assertThatThrownBy(() ->
+                            check.verify(B, ByteBuffer.allocate(bytes), false).join())
+                    .isInstanceOf(PeerException.class);
+        }
+    }
+}

@@ -1,0 +1,119 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.datadir;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.watch.WatchLimits;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.Node.NodeObservers;
+import dev.nightjar.server.node.NodeSettings;
+import dev.nightjar.server.node.maintenance.CompactionSettings;
+import dev.nightjar.server.peer.PeerNetwork;
+import dev.nightjar.wire.EventLoops;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+@Timeout(120)
+final class MemberInitializerTest {
+    private static final Identity SELF = new Identity(7, new MemberId(1));
+
+    /** Alone, so that it can lead without a network. */
+    private static final List<Member> MEMBERS = List.of(
+            Member.newBuilder().setID(1).setName("a").addPeerURLs("http://a:1").build());
+
+    @TempDir
+    Path directory;
+
+    private Path root() {
+        return directory.resolve("data");
+    }
+
+    private void requireServing(@Nullable Path log) throws Exception {
+        try (EventLoops loops = EventLoops.create(1);
+                Node node = Node.start(
+                        new NodeSettings(
+                                root(),
+                                log,
+                                new Identity(99, new MemberId(99)),
+                                Member.newBuilder().setName("a").build(),
+                                List.of(),
+                                new NodeSettings.Timing(Duration.ofMillis(100), Duration.ofMillis(1000)),
+                                1 << 30,
+                                10_000,
+                                WatchLimits.DEFAULT,
+                                false,
+                                CompactionSettings.DEFAULT),
+                        loops.all(),
+                        PeerNetwork.none(),
+                        NodeObservers.NONE)) {
+            assertThat(node.identity()).isEqualTo(SELF);
+            assertThat(node.members().all()).containsAll(MEMBERS);
+            node.publishSelf(List.of()).get();
+            assertThat(node.members().all()).isEqualTo(MEMBERS);
+        }
+    }
+
+    @Test
+    void a_member_knows_all_members_before_there_is_a_leader() throws Exception {
+        new MemberInitializer(root(), null, SELF, MEMBERS).bootstrap();
+
+        assertThat(root().resolve(DataDirectory.FOUNDING)).doesNotExist();
+        requireServing(null);
+        assertThatThrownBy(() -> new MemberInitializer(root(), null, SELF, MEMBERS).bootstrap())
+                .isInstanceOf(UnusableFilesException.class)
+                .hasMessageEndingWith("is already initialized");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void one_that_was_cut_off_begins_again(boolean logElsewhere) throws Exception {
+        Path log = logElsewhere ? directory.resolve("log") : null;
+        new MemberInitializer(root(), log, new Identity(5, new MemberId(5)), MEMBERS).bootstrap();
+        Files.delete(root().resolve(DataDirectory.FORMAT_FILE));
+        Files.createFile(root().resolve(DataDirectory.FOUNDING));
+
+        new MemberInitializer(root(), log, SELF, MEMBERS).bootstrap();
+
+        requireServing(log);
+    }
+
+    @Test
+    void one_of_several_goes_on_alone_when_it_is_forced_to() throws Exception {
+        List<Member> two = List.of(
+                MEMBERS.getFirst(),
+                Member.newBuilder()
+                        .setID(2)
+                        .setName("b")
+                        .addPeerURLs("http://b:1")
+                        .build());
+        new MemberInitializer(root(), null, SELF, two).bootstrap();
+
+        MemberInitializer.forceNewCluster(root(), null);
+        MemberInitializer.forceNewCluster(root(), null);
+
+        requireServing(null);
+    }
+
+    @Test
+    void what_a_restore_left_is_not_taken_for_a_new_member() throws Exception {
+        Files.createDirectories(root().resolve("store"));
+        assertThatThrownBy(() -> new MemberInitializer(root(), null, SELF, MEMBERS).bootstrap())
+                .isInstanceOf(UnusableFilesException.class)
+                .hasMessageContaining("a restore into it was cut off");
+        assertThat(root().resolve(DataDirectory.FOUNDING)).doesNotExist();
+    }
+}

@@ -1,0 +1,45 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.membership;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.MemberChange;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.ThreeMembers;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+@Timeout(300)
+final class MembershipKeeperTest {
+    @TempDir
+    Path directory;
+
+    /** A member of an older version records a removal without asking the leader. */
+    @Test
+    void a_leader_that_is_recorded_as_removed_hands_over_and_leaves_the_configuration() throws Exception {
+        try (ThreeMembers cluster = new ThreeMembers(directory)) {
+            MemberId removed = cluster.awaitLeader(null);
+            Member member = Member.newBuilder().setID(removed.value()).build();
+            CompletableFuture<Result> result = new CompletableFuture<>();
+            cluster.node(removed)
+                    .submit(
+                            CommandType.MEMBER_CHANGE,
+                            new MemberChange(MemberChange.Kind.REMOVE, member, 0).encode(),
+                            result::complete);
+            assertThat(result.get()).isInstanceOf(Result.MembersChanged.class);
+
+            Node successor = cluster.node(cluster.awaitLeader(removed));
+            ThreeMembers.await(() -> !successor.needs(removed));
+        }
+    }
+}

@@ -1,0 +1,73 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.proposal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.LeaseCommand;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.lease.Lease;
+import dev.nightjar.core.lease.Lessor;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.ThreeMembers;
+import dev.nightjar.server.node.datadir.UnusableFilesException;
+import java.nio.file.Path;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("full")
+@Timeout(120)
+class LeaderProposalsTest {
+    private static final long LEASE = 7;
+
+    private static Result submit(Node node, CommandType type, LeaseCommand command) {
+        CompletableFuture<Result> result = new CompletableFuture<>();
+        node.submit(type, command.encode(), result::complete);
+        return result.join();
+    }
+
+    private static Result expire(Node node, long term, LeaseCommand command) {
+        CompletableFuture<Result> result = new CompletableFuture<>();
+        node.submitAsLeader(term, CommandType.LEASE_EXPIRE, command.encode(), result::complete);
+        return result.join();
+    }
+
+    @Test
+    void an_expiry_takes_effect_only_in_the_term_and_on_the_leader_that_decided_it(@TempDir Path directory)
+            throws UnusableFilesException {
+        try (ThreeMembers cluster = new ThreeMembers(directory)) {
+            MemberId first = cluster.awaitLeader(null);
+            MemberId second = ThreeMembers.ALL.get((ThreeMembers.ALL.indexOf(first) + 1) % 3);
+            Node deposed = cluster.node(first);
+            Node successor = cluster.node(second);
+            long oldTerm = deposed.status().term();
+            assertThat(submit(successor, CommandType.LEASE_GRANT, new LeaseCommand(LEASE, 600, Lessor.NO_TIME)))
+                    .isInstanceOf(Result.Leased.class);
+            Lease lease = Objects.requireNonNull(successor.lessor().find(LEASE));
+            assertThat(lease.recordedMillis()).as("stamped by the leader").isPositive();
+            LeaseCommand expiry = new LeaseCommand(LEASE, 0, lease.recordedMillis());
+
+            deposed.transferLeadership(second).join();
+            ThreeMembers.await(() -> successor.lessor().leaderTerm() > oldTerm);
+            long newTerm = successor.lessor().leaderTerm();
+
+            Result refused = new Result.Failed(ApiError.NOT_LEADER);
+            assertThat(expire(deposed, oldTerm, expiry)).isEqualTo(refused);
+            assertThat(expire(deposed, newTerm, expiry)).isEqualTo(refused);
+            assertThat(expire(successor, oldTerm, expiry)).isEqualTo(refused);
+            assertThat(submit(deposed, CommandType.LEASE_EXPIRE, expiry))
+                    .as("forwarded, as by an earlier version")
+                    .isEqualTo(new Result.Failed(ApiError.LEASE_NOT_FOUND));
+            assertThat(expire(successor, newTerm, expiry)).isInstanceOf(Result.Leased.class);
+        }
+    }
+}

@@ -1,0 +1,176 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.proposal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.lease.LeaseTable;
+import dev.nightjar.core.lease.Lessor;
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.server.TestStore;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class LeaseKeeperTest {
+    private static final int LEASES = 1000;
+
+    @TempDir
+    Path directory;
+
+    private final ArrayDeque<PendingWrite> log = new ArrayDeque<>();
+    private final List<Long> terms = new ArrayList<>();
+    private long nanos;
+    private MvccStore store;
+    private Lessor lessor;
+    private LeaseKeeper keeper;
+
+    @BeforeEach
+    void open() throws IOException {
+        LeaseTable leases = new LeaseTable();
+        store = TestStore.open(directory, leases);
+        lessor = new Lessor(store, leases);
+        lessor.lead(1, () -> nanos);
+        keeper = new LeaseKeeper(lessor, () -> nanos, this::propose, Runnable::run);
+        for (long id = 1; id <= LEASES; id++) {
+            lessor.grant(id, 2, 0);
+        }
+    }
+
+    @AfterEach
+    void close() throws IOException {
+        store.commit(1, 1);
+        store.close();
+    }
+
+    private void propose(long term, List<PendingWrite> writes) {
+        terms.add(term);
+        log.addAll(writes);
+    }
+
+    /** Time passes while the log applies nothing. */
+    private void stall(long millis) {
+        nanos += TimeUnit.MILLISECONDS.toNanos(millis);
+        keeper.tick();
+    }
+
+    /** Time passes, and the log applies the clock command at once. */
+    private void pass(long millis) {
+        stall(millis);
+        applyClock(lessor.millis());
+    }
+
+    private void applyClock(long timestamp) {
+        for (PendingWrite write : List.copyOf(log)) {
+            if (write.type() == CommandType.LEASE_CLOCK) {
+                log.remove(write);
+                lessor.clock(timestamp);
+                write.finish(new Result.Leased(1, 0));
+            }
+        }
+    }
+
+    private long ending() {
+        return log.stream()
+                .filter(write -> write.type() == CommandType.LEASE_EXPIRE)
+                .count();
+    }
+
+    @Test
+    void the_log_is_told_the_time_while_there_are_leases() {
+        stall(400);
+        assertThat(log).isEmpty();
+        stall(200);
+        stall(200);
+        assertThat(log).extracting(PendingWrite::type).containsExactly(CommandType.LEASE_CLOCK);
+    }
+
+    @Test
+    void a_deadline_does_not_wait_for_the_next_regular_clock_command() {
+        pass(2000);
+        assertThat(ending()).isZero();
+        pass(250);
+        assertThat(ending()).isPositive();
+    }
+
+    @Test
+    void nothing_expires_until_a_timestamp_after_the_deadline_is_applied() {
+        stall(600);
+        stall(13_000);
+        applyClock(600);
+        assertThat(ending()).isZero();
+        pass(100);
+        assertThat(ending()).isPositive();
+    }
+
+    @Test
+    void a_grant_that_is_applied_late_has_its_whole_ttl() {
+        stall(13_000);
+        lessor.grant(-1, 5, 0);
+        assertThat(lessor.remainingMillis(Objects.requireNonNull(lessor.find(-1))))
+                .isEqualTo(5000);
+    }
+
+    @Test
+    void commands_carry_the_term_in_which_they_were_decided() {
+        pass(600);
+        lessor.follow();
+        pass(5000);
+        lessor.lead(4, () -> nanos);
+        pass(5000);
+        assertThat(terms).containsExactly(1L, 4L, 4L);
+    }
+
+    @Test
+    void leases_are_ended_some_at_a_time() {
+        pass(5000);
+        assertThat(ending()).isEqualTo(LeaseKeeper.MOST_ENDING);
+        pass(1000);
+        assertThat(ending()).isEqualTo(LeaseKeeper.MOST_ENDING);
+        long ended = 0;
+        while (!log.isEmpty()) {
+            lessor.remove(Objects.requireNonNull(lessor.find(++ended)));
+            log.remove().finish(new Result.Leased(1, 0));
+        }
+        assertThat(ended).isEqualTo(LEASES);
+        assertThat(keeper.expired()).isEqualTo(LEASES);
+    }
+
+    @Test
+    void a_lease_that_was_renewed_after_its_expiry_failed_gets_its_whole_ttl() {
+        pass(5000);
+        List<PendingWrite> late = List.copyOf(log);
+        log.clear();
+        lessor.all().forEach(lease -> lessor.recorded(lease, 5000));
+        late.forEach(write -> write.fail(ApiError.CORRUPT));
+        pass(1500);
+        assertThat(ending()).isZero();
+        pass(2000);
+        assertThat(ending()).isEqualTo(LeaseKeeper.MOST_ENDING);
+    }
+
+    @Test
+    void what_the_log_does_not_take_is_tried_again_after_a_rest() {
+        pass(5000);
+        while (!log.isEmpty()) {
+            log.remove().fail(ApiError.CORRUPT);
+        }
+        pass(500);
+        assertThat(ending()).isZero();
+        pass(1000);
+        assertThat(ending()).isEqualTo(LeaseKeeper.MOST_ENDING);
+    }
+}

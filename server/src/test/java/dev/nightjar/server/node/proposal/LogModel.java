@@ -1,0 +1,214 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.proposal;
+
+import dev.nightjar.consensus.Consensus;
+import dev.nightjar.consensus.ConsensusException;
+import dev.nightjar.consensus.ConsensusStatus;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.Proposal;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A replicated log of three members in one thread, without a clock: terms, entries that are overwritten, leaders that
+ * do not know of the next one. It moves only when the test says so, a step of one or two members at a time.
+ */
+final class LogModel {
+    static final int SIZE = 3;
+    private static final int MAJORITY = 2;
+
+    private final List<Member> members;
+    private final Consumer<Runnable> later;
+
+    /** @param later is given what the log has to tell, for whenever */
+    LogModel(Consumer<Runnable> later) {
+        this.later = later;
+        this.members = IntStream.range(0, SIZE).mapToObj(Member::new).toList();
+    }
+
+    Member member(int number) {
+        return members.get(number);
+    }
+
+    /** @param command null for the one that a leader begins its term with */
+    record Entry(
+            long term,
+            @Nullable ByteBuffer command,
+            @Nullable Proposal proposal) {}
+
+    /** Takes committed entries. */
+    interface Machine {
+        void apply(ByteBuffer command, @Nullable Proposal proposal);
+    }
+
+    private record Barrier(int index, CompletableFuture<Long> passed) {}
+
+    /** A member's log and what it knows of the others. */
+    final class Member implements Consensus {
+        private final int number;
+        private final List<Entry> log = new ArrayList<>();
+        private final List<Barrier> barriers = new ArrayList<>();
+        private int[] matched = new int[SIZE];
+        private long term;
+        private boolean elected;
+        private int beganAt;
+        private @Nullable Member leader;
+        private int committed;
+        private int applied;
+
+        Member(int number) {
+            this.number = number;
+        }
+
+        MemberId id() {
+            return new MemberId(number + 1);
+        }
+
+        private boolean leads() {
+            return elected && applied > beganAt;
+        }
+
+        private long lastTerm() {
+            return log.isEmpty() ? 0 : log.getLast().term;
+        }
+
+        /** Stands for election with one other voter; nothing happens if its log is not good enough. */
+        void stand(Member voter) {
+            boolean isBehind =
+                    lastTerm() < voter.lastTerm() || (lastTerm() == voter.lastTerm() && log.size() < voter.log.size());
+            if (voter == this || isBehind) {
+                return;
+            }
+            long next = Math.max(term, voter.term) + 1;
+            enter(next);
+            voter.enter(next);
+            elected = true;
+            beganAt = log.size();
+            log.add(new Entry(term, null, null));
+            matched = new int[SIZE];
+        }
+
+        private void enter(long newTerm) {
+            if (newTerm <= term) {
+                return;
+            }
+            term = newTerm;
+            leader = null;
+            elected = false;
+            for (int i = applied; i < log.size(); i++) {
+                Entry entry = log.get(i);
+                if (entry.proposal != null) {
+                    log.set(i, new Entry(entry.term, entry.command, null));
+                    later.accept(() -> entry.proposal.failed(ProposalFailure.LEADERSHIP_LOST));
+                }
+            }
+        }
+
+        /** Sends another member up to so many entries that it lacks, if this one believes that it leads. */
+        void replicate(Member to, int most) {
+            if (!elected || to == this) {
+                return;
+            }
+            if (to.term > term) {
+                enter(to.term);
+                return;
+            }
+            to.enter(term);
+            to.leader = this;
+            int same = 0;
+            while (same < Math.min(log.size(), to.log.size()) && log.get(same).term == to.log.get(same).term) {
+                same++;
+            }
+            int end = same + Math.min(log.size() - same, most);
+            if (end > same) {
+                to.log.subList(same, to.log.size()).clear();
+                log.subList(same, end).forEach(entry -> to.log.add(new Entry(entry.term, entry.command, null)));
+            }
+            matched[to.number] = end;
+            if (end > committed && log.get(end - 1).term == term) {
+                committed = end; // with this member that is a majority of three
+            }
+            to.committed = Math.max(to.committed, Math.min(committed, end));
+        }
+
+        /** Applies the next entry, if there is one. */
+        void apply(Machine machine) {
+            if (applied < committed) {
+                Entry entry = log.get(applied);
+                if (entry.command != null) {
+                    machine.apply(entry.command, entry.proposal);
+                }
+                applied++;
+                passBarriers();
+            }
+        }
+
+        private void passBarriers() {
+            List<Barrier> passed = barriers.stream()
+                    .filter(barrier -> barrier.index <= applied)
+                    .toList();
+            barriers.removeAll(passed);
+            passed.forEach(barrier -> barrier.passed.complete((long) applied));
+        }
+
+        @Override
+        public void propose(ByteBuffer command, long expectedTerm, Proposal proposal) {
+            if (leads() && term == expectedTerm) {
+                log.add(new Entry(term, command.slice(), proposal));
+            } else {
+                later.accept(() -> proposal.failed(ProposalFailure.NOT_LEADER));
+            }
+        }
+
+        @Override
+        public CompletableFuture<Long> readBarrier(Duration limit) {
+            Member asked = elected ? this : leader;
+            if (asked == null || !asked.leads()) {
+                return refused();
+            }
+            List<Member> faithful =
+                    members.stream().filter(member -> member.term <= asked.term).toList();
+            if (faithful.size() < MAJORITY) {
+                return refused();
+            }
+            faithful.forEach(member -> member.enter(asked.term));
+            CompletableFuture<Long> passed = new CompletableFuture<>();
+            barriers.add(new Barrier(asked.committed, passed));
+            passBarriers();
+            return passed;
+        }
+
+        private static CompletableFuture<Long> refused() {
+            return CompletableFuture.failedFuture(new ConsensusException(ProposalFailure.NOT_LEADER, "no leader"));
+        }
+
+        @Override
+        public ConsensusStatus status() {
+            Member known = leads() ? this : leader;
+            return new ConsensusStatus(term, known == null ? null : known.id(), leads(), false, committed, applied, 0);
+        }
+
+        @Override
+        public CompletableFuture<Void> transferLeadership(MemberId target) {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
+        public CompletableFuture<Long> snapshot() {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
+        public void close() {}
+    }
+}

@@ -1,0 +1,353 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.proposal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.CommandCodec;
+import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.auth.Caller;
+import dev.nightjar.server.peer.PeerException;
+import dev.nightjar.server.peer.PeerLane;
+import dev.nightjar.server.peer.PeerNetwork;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+
+/** Three members with a {@link LogModel} in place of an engine, and a network that loses what it likes. */
+final class ProposalRouterTest {
+    /** A PutRequest of three bytes, with the key "k". */
+    private static final byte[] PUT = {0x0a, 1, 'k'};
+
+    private static final int SEEDS = 1000;
+    private static final int STEPS = 400;
+    private static final Duration TIMEOUT = Duration.ofSeconds(7);
+    private static final Result DONE = new Result.Put(2, null);
+
+    private final List<Runnable> later = new ArrayList<>();
+    private final List<Member> members = new ArrayList<>();
+    private Random random = new Random(0);
+
+    /** What the network does; in 100. */
+    private int losses;
+
+    private long nowNanos;
+    private final List<PeerLane> lanes = new ArrayList<>();
+    private boolean servesUrgentLane = true;
+
+    /** One member, from its clients to what it has applied. */
+    private final class Member implements PeerNetwork {
+        final LogModel.Member log;
+        final ManualLoop loop = new ManualLoop();
+        final OwnEntries own;
+        final ProposalRouter router;
+        final ProposalBatcher batcher;
+        final List<EntryOrigin> applied = new ArrayList<>();
+        final List<Result> outcomes = new ArrayList<>();
+        long connectedSince = 1;
+
+        Member(LogModel.Member log) {
+            this.log = log;
+            own = new OwnEntries(log.id(), 0);
+            router = new ProposalRouter(own, log, this, () -> nowNanos, TIMEOUT);
+            batcher = new ProposalBatcher(
+                    own,
+                    router::propose,
+                    () -> nowNanos,
+                    write -> false,
+                    Long.MAX_VALUE,
+                    new ProposalPipeline(Long.MAX_VALUE, () -> Long.MAX_VALUE, TIMEOUT, new ManualSchedule()));
+        }
+
+        void write() {
+            write(CommandType.PUT);
+        }
+
+        void write(CommandType type) {
+            batcher.submit(PendingWrite.of(type, type == CommandType.PUT ? PUT : new byte[0], loop, outcomes::add));
+            loop.run();
+        }
+
+        void apply() {
+            log.apply((command, proposal) -> {
+                applied.add(CommandCodec.originOf(command));
+                if (proposal instanceof ForwardedEntry forwarded) {
+                    forwarded.committed();
+                }
+                ProposalBatch batch = own.applied(command);
+                if (batch != null) {
+                    batch.writes().forEach(write -> write.finish(DONE));
+                    batch.end();
+                }
+            });
+        }
+
+        @Override
+        public CompletableFuture<ByteBuffer> send(
+                MemberId target, PeerLane lane, ByteBuffer request, Duration timeout) {
+            CompletableFuture<ByteBuffer> answer = new CompletableFuture<>();
+            later.add(() -> {
+                lanes.add(lane);
+                if (lane == PeerLane.URGENT && !servesUrgentLane) {
+                    fail(answer, PeerException.Reason.UNREACHABLE);
+                    return;
+                }
+                if (isLost()) {
+                    fail(answer, random.nextBoolean() ? PeerException.Reason.UNREACHABLE : PeerException.Reason.LOST);
+                    return;
+                }
+                var _ = members.get((int) target.value() - 1)
+                        .router
+                        .forwarded(log.id(), request)
+                        .thenAccept(bytes -> later.add(() -> {
+                            if (isLost()) {
+                                fail(answer, PeerException.Reason.LOST);
+                            } else {
+                                answer.complete(bytes);
+                            }
+                        }));
+            });
+            return answer;
+        }
+
+        @Override
+        public void serve(PeerLane lane, PeerHandler handler) {}
+
+        @Override
+        public long connectedSinceNanos(MemberId member) {
+            return connectedSince;
+        }
+
+        @Override
+        public void close() {}
+    }
+
+    private boolean isLost() {
+        return random.nextInt(100) < losses;
+    }
+
+    private static void fail(CompletableFuture<ByteBuffer> answer, PeerException.Reason reason) {
+        answer.completeExceptionally(new PeerException(reason, "on purpose", null));
+    }
+
+    private void begin(long seed) {
+        random = new Random(seed);
+        later.clear();
+        members.clear();
+        LogModel log = new LogModel(later::add);
+        for (int i = 0; i < LogModel.SIZE; i++) {
+            members.add(new Member(log.member(i)));
+        }
+    }
+
+    private Member any() {
+        return members.get(random.nextInt(members.size()));
+    }
+
+    /** What comes later comes in any order. */
+    private void hear() {
+        if (!later.isEmpty()) {
+            later.remove(random.nextInt(later.size())).run();
+        }
+    }
+
+    private void step() {
+        switch (random.nextInt(40)) {
+            case 0 -> any().log.stand(any().log);
+            case 1, 2, 3, 4, 5 -> {
+                nowNanos += Duration.ofMillis(random.nextInt(5)).toNanos(); // so that entries are pipelined
+                any().write(random.nextBoolean() ? CommandType.PUT : CommandType.ALARM);
+            }
+            case 6, 7, 8, 9 -> any().router.tick();
+            case 10, 11, 12, 13, 14, 15, 16, 17, 18, 19 -> hear();
+            case 20, 21, 22, 23, 24, 25, 26, 27, 28, 29 -> any().log.replicate(any().log, random.nextInt(4));
+            default -> any().apply();
+        }
+    }
+
+    /** One member leads, and everything arrives. */
+    private void settle(Member leader) {
+        losses = 0;
+        for (int i = 0; i < 40; i++) {
+            while (!later.isEmpty()) {
+                hear();
+            }
+            for (Member member : members) {
+                leader.log.replicate(member.log, Integer.MAX_VALUE);
+            }
+            for (Member member : members) {
+                for (int j = 0; j < STEPS; j++) {
+                    member.apply();
+                }
+                member.router.tick();
+                member.loop.run();
+            }
+        }
+    }
+
+    private Member elect() {
+        for (Member candidate : members) {
+            for (Member voter : members) {
+                candidate.log.stand(voter.log);
+                candidate.log.replicate(voter.log, Integer.MAX_VALUE);
+                candidate.apply();
+            }
+            while (candidate.log.status().appliedIndex()
+                    < candidate.log.status().committedIndex()) {
+                candidate.apply();
+            }
+            if (candidate.log.status().leading()) {
+                return candidate;
+            }
+        }
+        throw new AssertionError("nobody can be elected");
+    }
+
+    @Test
+    void whoever_leads_and_whatever_is_lost_each_write_is_applied_once_on_every_member() {
+        for (long seed = 0; seed < SEEDS; seed++) {
+            begin(seed);
+            losses = random.nextInt(30);
+            for (int i = 0; i < STEPS; i++) {
+                step();
+            }
+            settle(elect());
+            List<EntryOrigin> applied = members.getFirst().applied;
+            assertThat(applied).as("seed %d", seed).hasSameSizeAs(new HashSet<>(applied));
+            for (Member member : members) {
+                assertThat(member.applied).as("seed %d", seed).isEqualTo(applied);
+                assertThat(member.outcomes).as("seed %d", seed).allMatch(DONE::equals);
+                assertThat(member.batcher.pending()).as("seed %d", seed).isZero();
+                assertThat(member.own.all()).as("seed %d", seed).isEmpty();
+            }
+        }
+    }
+
+    private static Result refused(ApiError error) {
+        return new Result.Failed(error);
+    }
+
+    private void expire(Member member) {
+        nowNanos += TIMEOUT.toNanos() + 1;
+        member.router.expire();
+        member.loop.run();
+    }
+
+    @Test
+    void a_write_waits_for_a_leader_until_its_time_is_over() {
+        begin(1);
+        Member member = members.getFirst();
+        member.write();
+        expire(member);
+        assertThat(member.outcomes).containsExactly(refused(ApiError.TIMEOUT));
+        member.write();
+        settle(elect());
+        assertThat(member.outcomes).containsExactly(refused(ApiError.TIMEOUT), DONE);
+    }
+
+    @Test
+    void who_may_have_lost_a_write_with_the_connection_is_told_so_and_holds_up_nobody() {
+        begin(1);
+        Member leader = elect();
+        settle(leader);
+        Member member = members.get(leader == members.getFirst() ? 1 : 0);
+        losses = 100;
+        random = new Random() {
+            @Override
+            public boolean nextBoolean() {
+                return false; // lost on its way
+            }
+        };
+        member.write();
+        while (!later.isEmpty()) {
+            hear();
+        }
+        settle(leader);
+        assertThat(member.outcomes).as("it is not sent again").isEmpty();
+        member.write();
+        settle(leader);
+        assertThat(member.outcomes).containsExactly(DONE);
+        member.connectedSince = nowNanos + 1;
+        expire(member);
+        assertThat(member.outcomes).containsExactly(DONE, refused(ApiError.TIMEOUT_CONNECTION_LOST));
+        assertThat(member.batcher.pending()).isZero();
+    }
+
+    @Test
+    void an_urgent_entry_uses_its_own_lane_unless_the_leader_is_of_an_earlier_version() {
+        begin(1);
+        Member leader = elect();
+        settle(leader);
+        Member member = members.get(leader == members.getFirst() ? 1 : 0);
+        member.write(CommandType.ALARM);
+        settle(leader);
+        assertThat(lanes).containsExactly(PeerLane.URGENT);
+
+        servesUrgentLane = false;
+        member.write(CommandType.ALARM);
+        settle(leader);
+        assertThat(lanes).containsExactly(PeerLane.URGENT, PeerLane.URGENT, PeerLane.WRITES);
+        assertThat(member.outcomes).containsExactly(DONE, DONE);
+    }
+
+    @Test
+    void who_waits_is_told_when_the_member_stops() {
+        begin(1);
+        Member member = members.getFirst();
+        member.write();
+        member.router.close();
+        member.write();
+        member.loop.run();
+        assertThat(member.outcomes).containsExactly(refused(ApiError.STOPPED), refused(ApiError.STOPPED));
+    }
+
+    /** An entry of member 2 with one put. */
+    private static ByteBuffer entry() {
+        ByteBuffer entry =
+                ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.bytes(Caller.ANONYMOUS, PUT));
+        CommandCodec.putEntryHeader(entry, new EntryOrigin(2, 1), 1);
+        CommandCodec.putCommand(entry, CommandType.PUT, Caller.ANONYMOUS, PUT);
+        return entry.flip();
+    }
+
+    private CompletableFuture<ByteBuffer> forward(long from, ByteBuffer entry) {
+        return members.getFirst().router.forwarded(new MemberId(from), ForwardedEntry.request(1, entry));
+    }
+
+    @Test
+    void an_entry_that_is_not_the_senders_own_is_refused() {
+        begin(1);
+        assertThat(forward(2, entry())).isNotCompletedExceptionally();
+        assertThat(forward(3, entry())).isCompletedExceptionally();
+    }
+
+    @Test
+    void an_entry_that_would_stop_whoever_reads_it_does_not_get_into_the_log() {
+        begin(1);
+        int type = CommandCodec.ENTRY_HEADER_BYTES;
+        assertThat(forward(2, entry().put(type, (byte) 127)))
+                .as("of a later version")
+                .isCompletedExceptionally();
+        assertThat(forward(2, entry().putInt(type + 1, 4)))
+                .as("a body too long")
+                .isCompletedExceptionally();
+        assertThat(forward(2, entry().putInt(type + 1, 2)))
+                .as("a body too short")
+                .isCompletedExceptionally();
+        assertThat(forward(2, entry().putInt(type - Integer.BYTES, 2)))
+                .as("a command missing")
+                .isCompletedExceptionally();
+        assertThat(forward(2, entry().limit(type))).as("cut off").isCompletedExceptionally();
+    }
+}

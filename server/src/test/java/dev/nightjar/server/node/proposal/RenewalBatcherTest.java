@@ -1,0 +1,95 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.proposal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.Result;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+
+class RenewalBatcherTest {
+    private final ManualLoop loop = new ManualLoop();
+    private final ArrayDeque<Batch> inFlight = new ArrayDeque<>();
+    private final List<String> outcomes = new ArrayList<>();
+    private final RenewalBatcher batcher =
+            new RenewalBatcher((leases, then) -> inFlight.add(new Batch(leases, then)), loop);
+
+    private record Batch(long[] leases, Consumer<Result> then) {
+        /** Each lease has a TTL of ten times its id. */
+        void succeed() {
+            then.accept(
+                    new Result.Renewed(LongStream.of(leases).map(id -> 10 * id).toArray()));
+        }
+    }
+
+    private void renew(long... leases) {
+        for (long lease : leases) {
+            batcher.renew(lease, (ttl, error) -> outcomes.add(lease + ": " + (error == null ? ttl : error)));
+        }
+    }
+
+    /** The only batch in flight, which must have these leases. */
+    private Batch sent(long... leases) {
+        loop.run();
+        assertThat(inFlight).hasSize(1);
+        assertThat(inFlight.element().leases()).containsExactly(leases);
+        return inFlight.remove();
+    }
+
+    @Test
+    void renewals_that_arrive_while_a_batch_is_in_flight_form_the_next() {
+        renew(1, 2);
+        Batch first = sent(1, 2);
+        renew(3);
+        renew(4, 1);
+        loop.run();
+        assertThat(inFlight).isEmpty();
+        assertThat(outcomes).isEmpty();
+        first.succeed();
+        assertThat(outcomes).containsExactly("1: 10", "2: 20");
+        sent(3, 4, 1).succeed();
+        assertThat(outcomes).endsWith("3: 30", "4: 40", "1: 10");
+        loop.run();
+        assertThat(inFlight).isEmpty();
+        renew(5);
+        sent(5).succeed();
+    }
+
+    @Test
+    void a_batch_is_bounded() {
+        int max = RenewalBatcher.MAX_LEASES;
+        renew(LongStream.range(0, max + 2).toArray());
+        sent(LongStream.range(0, max).toArray()).succeed();
+        assertThat(outcomes).hasSize(max);
+        sent(max, max + 1).succeed();
+        assertThat(outcomes).hasSize(max + 2);
+    }
+
+    @Test
+    void a_failure_affects_only_its_own_batch() {
+        renew(1);
+        Batch first = sent(1);
+        renew(2);
+        first.then().accept(new Result.Failed(ApiError.TOO_MANY_REQUESTS));
+        sent(2).succeed();
+        assertThat(outcomes).containsExactly("1: " + ApiError.TOO_MANY_REQUESTS, "2: 20");
+    }
+
+    @Test
+    void a_callback_that_throws_does_not_affect_the_others() {
+        batcher.renew(1, (_, _) -> {
+            throw new IllegalStateException("thrown on purpose");
+        });
+        renew(2);
+        sent(1, 2).succeed();
+        assertThat(outcomes).containsExactly("2: 20");
+    }
+}
