@@ -4,8 +4,7 @@
  */
 package dev.nightjar.consensus;
 
-import dev.nightjar.consensus.log.DiskFiles;
-import dev.nightjar.consensus.log.LogFiles;
+import dev.nightjar.common.fs.FileSystem;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -54,7 +53,7 @@ public record ConsensusConfig(
                 Timing.DEFAULT,
                 Limits.DEFAULT,
                 true,
-                new Instruments(ticker, LogObserver.NONE, DiskFiles::at));
+                new Instruments(ticker, LogObserver.NONE, FileSystem.real()));
     }
 
     /** The same with another timing. */
@@ -95,8 +94,8 @@ public record ConsensusConfig(
      * @param maxEntryBytes largest entry that can be proposed
      * @param proposalsInFlight proposals between {@link Consensus#propose} and apply; more fail as overload
      * @param proposalBytesInFlight the same in bytes
-     * @param backlogBytes memory for entries that a follower has yet to apply, and on a leader for those on their way to
-     *     each follower; may be exceeded by a few entries
+     * @param backlogBytes memory for entries that a follower has yet to apply, and on a leader for those on their way
+     *     to each follower; may be exceeded by a few entries
      */
     public record Limits(
             int segmentBytes, int maxEntryBytes, int proposalsInFlight, long proposalBytesInFlight, long backlogBytes) {
@@ -139,5 +138,5 @@ public record ConsensusConfig(
      * @param logObserver is told about writes and syncs of the log
      * @param disk where log and vote are
      */
-    public record Instruments(LongSupplier ticker, LogObserver logObserver, LogFiles.Disk disk) {}
+    public record Instruments(LongSupplier ticker, LogObserver logObserver, FileSystem disk) {}
 }

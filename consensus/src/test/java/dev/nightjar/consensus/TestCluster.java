@@ -4,8 +4,8 @@
  */
 package dev.nightjar.consensus;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.jraft.Disks;
-import dev.nightjar.consensus.log.DiskFiles;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -114,7 +114,7 @@ final class TestCluster implements AutoCloseable {
                 timing,
                 new ConsensusConfig.Limits(1 << 20, 1 << 20, 1024, 16 << 20, 1 << 20),
                 true,
-                new ConsensusConfig.Instruments(System::nanoTime, new Transfers(member), DiskFiles::at));
+                new ConsensusConfig.Instruments(System::nanoTime, new Transfers(member), FileSystem.real()));
         machines.put(member, machine);
         Disks disk = disks.computeIfAbsent(member, id -> new Disks());
         running.put(member, disk.start(config, machine, network.transport(member)));

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.mvcc.offline.StoreFigures;
-import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.node.datadir.StoppedMember;

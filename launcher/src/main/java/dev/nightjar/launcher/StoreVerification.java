@@ -4,12 +4,12 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.LogCheck;
 import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.mvcc.offline.StoreCheck;
 import dev.nightjar.core.storage.CheckResult;
-import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.Finding;
 import dev.nightjar.server.node.datadir.StoppedMember;
 import java.io.IOException;

@@ -6,6 +6,7 @@ package dev.nightjar.launcher;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.LoginObserver;
 import dev.nightjar.core.backup.SnapshotFile;
@@ -13,7 +14,6 @@ import dev.nightjar.core.backup.StoreBackup;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.WriteTxn;
-import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.SegmentLog;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

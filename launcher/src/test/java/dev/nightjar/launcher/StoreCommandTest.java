@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.LogObserver;
-import dev.nightjar.consensus.log.DiskFiles;
 import dev.nightjar.consensus.log.LogOptions;
 import dev.nightjar.consensus.log.SegmentedLog;
 import dev.nightjar.server.NightjarServer;
@@ -225,7 +225,8 @@ class StoreCommandTest {
     void a_copy_without_the_snapshots_that_its_log_follows_is_damage() throws Exception {
         start().close();
         try (SegmentedLog log = SegmentedLog.open(
-                DiskFiles.at(data.resolve("wal")),
+                FileSystem.real(),
+                Files.createDirectories(data.resolve("wal")),
                 new LogOptions(4096, false, System::nanoTime, LogObserver.NONE, Runnable::run),
                 entry -> {})) {
             log.truncatePrefix(2);

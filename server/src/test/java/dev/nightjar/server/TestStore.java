@@ -4,10 +4,10 @@
  */
 package dev.nightjar.server;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.WriteTxn;
-import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.SegmentLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -4,9 +4,7 @@
  */
 package dev.nightjar.testkit;
 
-import dev.nightjar.consensus.log.DiskFiles;
-import dev.nightjar.consensus.log.LogFiles;
-import dev.nightjar.core.storage.FileSystem;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.server.node.datadir.MemberDisk;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -104,23 +102,18 @@ public final class LocalDisk {
     MemberDisk asMemberDisk() {
         return new MemberDisk() {
             @Override
-            public LogFiles log(Path place, Predicate<IOException> room) throws IOException {
-                return new LocalLogFiles(LocalDisk.this, place, DiskFiles.at(place, room), room);
+            public FileSystem log(Predicate<IOException> spaceReclaimer) {
+                return new LocalFileSystem(LocalDisk.this, FileSystem.real(spaceReclaimer), false);
             }
 
             @Override
-            public FileSystem store(Predicate<IOException> room) {
-                return new LocalFileSystem(LocalDisk.this, FileSystem.real(room));
-            }
-
-            @Override
-            public long usableBytes(Path place) {
-                return Math.min(LocalDisk.this.usableBytes(), MemberDisk.super.usableBytes(place));
+            public FileSystem store(Predicate<IOException> spaceReclaimer) {
+                return new LocalFileSystem(LocalDisk.this, FileSystem.real(spaceReclaimer), true);
             }
         };
     }
 
-    private synchronized long usableBytes() {
+    synchronized long usableBytes() {
         return capacityBytes == Long.MAX_VALUE ? Long.MAX_VALUE : Math.max(0, capacityBytes - usedBytes());
     }
 

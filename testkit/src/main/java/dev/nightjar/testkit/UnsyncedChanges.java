@@ -4,6 +4,7 @@
  */
 package dev.nightjar.testkit;
 
+import dev.nightjar.common.fs.FileHandle;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -15,8 +16,8 @@ import java.util.List;
 /**
  * What a loss of power takes back from a file: all changes since its last sync. Thread safe.
  *
- * <p>Not for long many, as log and store sync what they write after a moment. What is written behind the end of the file
- * needs no copy of what was there.
+ * <p>Not for long many, as log and store sync what they write after a moment. What is written behind the end of the
+ * file needs no copy of what was there.
  */
 final class UnsyncedChanges {
     private final List<Change> changes = new ArrayList<>();
@@ -27,19 +28,10 @@ final class UnsyncedChanges {
      */
     private record Change(long sizeBefore, long position, ByteBuffer bytes) {}
 
-    /** Reads from an open file. */
-    @FunctionalInterface
-    interface Reader {
-        /** Reads some bytes; returns how many, -1 at the end. */
-        int read(ByteBuffer target, long position) throws IOException;
-    }
-
     /** Notes that bytes of a file are about to be written over or cut away. */
-    synchronized void begin(long size, long position, long length, Reader file) throws IOException {
+    synchronized void begin(long size, long position, long length, FileHandle file) throws IOException {
         ByteBuffer bytes = ByteBuffer.allocate((int) Math.clamp(size - position, 0, length));
-        while (bytes.hasRemaining() && file.read(bytes, position + bytes.position()) > 0) {
-            // until all is read
-        }
+        file.readFully(bytes, position);
         changes.add(new Change(size, position, bytes.flip()));
     }
 

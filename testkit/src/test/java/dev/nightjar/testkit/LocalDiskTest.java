@@ -7,10 +7,9 @@ package dev.nightjar.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.consensus.log.LogFile;
-import dev.nightjar.consensus.log.LogFiles;
-import dev.nightjar.core.storage.FileSystem;
-import dev.nightjar.core.storage.FileSystem.StoreFile;
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
 import dev.nightjar.server.node.datadir.MemberDisk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -40,20 +39,20 @@ class LocalDiskTest {
 
     @Test
     void a_loss_of_power_takes_back_what_was_not_synced() throws IOException {
-        LogFiles log = files.log(directory, failure -> false);
+        FileSystem log = files.log(failure -> false);
         FileSystem store = files.store(failure -> false);
-        try (LogFile one = log.create("one");
-                StoreFile two = store.open(directory.resolve("two"), true)) {
-            one.write(bytes("durable"), 0);
+        try (FileHandle one = log.open(directory.resolve("one"), OpenMode.OVERWRITE);
+                FileHandle two = store.open(directory.resolve("two"), OpenMode.CREATE_NEW)) {
+            one.writeFully(bytes("durable"), 0);
             one.sync();
-            one.write(bytes("over and more"), 3);
-            one.truncate(5);
+            one.writeFully(bytes("over and more"), 3);
+            one.setSize(5);
             assertThat(two.write(bytes("durable"), 0)).isEqualTo(7);
             two.sync();
             two.setSize(2);
             store.rename(directory.resolve("two"), directory.resolve("three"));
             disk.cutPower();
-            assertThatThrownBy(() -> one.write(bytes("late"), 0)).hasMessage("the power is gone");
+            assertThatThrownBy(() -> one.writeFully(bytes("late"), 0)).hasMessage("the power is gone");
             assertThatThrownBy(two::sync).hasMessage("the power is gone");
         }
         disk.restorePower();
@@ -63,18 +62,18 @@ class LocalDiskTest {
 
     @Test
     void a_full_disk_has_room_for_what_is_there_and_for_what_is_given_back() throws IOException {
-        LogFiles log = files.log(directory, failure -> false);
+        FileSystem log = files.log(failure -> false);
         Files.writeString(directory.resolve("reserve"), "12345");
-        try (LogFile file = log.create("file")) {
-            file.write(bytes("12345"), 0);
+        try (FileHandle file = log.open(directory.resolve("file"), OpenMode.OVERWRITE)) {
+            file.writeFully(bytes("12345"), 0);
             disk.fill();
-            file.write(bytes("54321"), 0);
+            file.writeFully(bytes("54321"), 0);
             assertThat(files.usableBytes(directory)).isZero();
-            assertThatThrownBy(() -> file.write(bytes("6"), 5)).hasMessageContaining("No space left on device");
+            assertThatThrownBy(() -> file.writeFully(bytes("6"), 5)).hasMessageContaining("No space left on device");
             Files.delete(directory.resolve("reserve"));
-            file.write(bytes("6"), 5);
+            file.writeFully(bytes("6"), 5);
             disk.repair();
-            file.write(bytes("789012345"), 6);
+            file.writeFully(bytes("789012345"), 6);
         }
         assertThat(directory.resolve("file")).hasContent("543216789012345");
     }

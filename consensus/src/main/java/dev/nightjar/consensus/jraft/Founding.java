@@ -9,12 +9,11 @@ import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.storage.snapshot.Snapshot;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotMetaTable;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogObserver;
-import dev.nightjar.consensus.log.DiskFiles;
-import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.consensus.log.LogOptions;
-import dev.nightjar.consensus.log.OwnerOnlyFiles;
 import dev.nightjar.consensus.log.SegmentedLog;
 import dev.nightjar.consensus.log.StateFile;
 import java.io.IOException;
@@ -47,7 +46,7 @@ final class Founding {
         try (Stream<Path> paths = Files.walk(snapshot)) {
             for (Path path : paths.toList()) {
                 if (Files.isDirectory(path)) {
-                    DiskFiles.syncDirectory(path);
+                    FileSystem.real().syncDirectory(path);
                 } else if (!table.addFile(
                         snapshot.relativize(path).toString(), SnapshotFiles.describe(path, table.getMeta()))) {
                     throw new IOException("cannot add " + path + " to the snapshot");
@@ -59,24 +58,26 @@ final class Founding {
                 snapshot.resolve(Snapshot.JRAFT_SNAPSHOT_META_FILE).toString())) {
             throw new IOException("cannot write the list of the snapshot's files in " + snapshot);
         }
-        DiskFiles.syncDirectory(snapshot);
+        FileSystem.real().syncDirectory(snapshot);
         log(config);
     }
 
     private static void log(ConsensusConfig config) throws IOException {
-        LogFiles voteFiles = config.instruments().disk().open(config.snapshotDirectory());
-        VoteStorage vote = VoteStorage.open(new StateFile(voteFiles, "vote", true), failure -> {});
+        FileSystem files = config.instruments().disk();
+        files.createDirectoriesDurably(config.snapshotDirectory());
+        VoteStorage vote =
+                VoteStorage.open(new StateFile(files, config.snapshotDirectory().resolve("vote"), true), failure -> {});
         if (!vote.setTermAndVotedFor(RaftFiles.BOOTSTRAP_TERM, PeerId.emptyPeer())) {
             throw new IOException("cannot write the vote in " + config.snapshotDirectory());
         }
         LogOptions options = new LogOptions(
                 config.limits().segmentBytes(), true, config.instruments().ticker(), LogObserver.NONE, Runnable::run);
-        LogFiles files = config.instruments().disk().open(config.logDirectory());
-        try (SegmentedLog log = SegmentedLog.open(files, options, entry -> {})) {
+        files.createDirectoriesDurably(config.logDirectory());
+        try (SegmentedLog log = SegmentedLog.open(files, config.logDirectory(), options, entry -> {})) {
             log.reset(RaftFiles.BOOTSTRAP_INDEX + 1);
         }
         for (Path parent : List.of(config.logDirectory(), config.snapshotDirectory())) {
-            DiskFiles.syncDirectory(parent);
+            FileSystem.real().syncDirectory(parent);
         }
     }
 }

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.consensus.jraft;
 
-import dev.nightjar.consensus.log.OwnerOnlyFiles;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -21,9 +21,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The files of a snapshot as far as they have arrived. They outlast a broken connection and a restart, and each is named
- * by what it holds, not by the snapshot: the leader's next one shares most files with its last. Used by one thread at a
- * time, as the engine fetches or saves one snapshot at a time.
+ * The files of a snapshot as far as they have arrived. They outlast a broken connection and a restart, and each is
+ * named by what it holds, not by the snapshot: the leader's next one shares most files with its last. Used by one
+ * thread at a time, as the engine fetches or saves one snapshot at a time.
  *
  * <p>Each piece is synced before the next is written. So the disk never has much to write while somebody's log waits
  * for it, and after a loss of power only the last piece is in doubt.

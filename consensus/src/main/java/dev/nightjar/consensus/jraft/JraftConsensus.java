@@ -14,6 +14,7 @@ import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.rpc.RpcRequests;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.common.ThreadTracker;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.Activity;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
@@ -25,7 +26,6 @@ import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.Transport;
-import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.consensus.log.SegmentedLog;
 import dev.nightjar.consensus.log.StateFile;
 import java.io.IOException;
@@ -131,7 +131,8 @@ public final class JraftConsensus implements Consensus {
     public static Consensus start(LogLoader log, StateMachine stateMachine, Transport transport) throws IOException {
         try (log) {
             ConsensusConfig config = log.config();
-            LogFiles voteFiles = config.instruments().disk().open(config.snapshotDirectory());
+            FileSystem voteFiles = config.instruments().disk();
+            voteFiles.createDirectoriesDurably(config.snapshotDirectory());
             return start(log, stateMachine, transport, voteFiles);
         }
     }
@@ -141,15 +142,15 @@ public final class JraftConsensus implements Consensus {
             ConsensusConfig config,
             StateMachine stateMachine,
             Transport transport,
-            LogFiles logFiles,
-            LogFiles voteFiles)
+            FileSystem logFiles,
+            FileSystem voteFiles)
             throws IOException {
         try (LogLoader log = LogLoader.start(config, logFiles)) {
             return start(log, stateMachine, transport, voteFiles);
         }
     }
 
-    private static Consensus start(LogLoader log, StateMachine stateMachine, Transport transport, LogFiles voteFiles)
+    private static Consensus start(LogLoader log, StateMachine stateMachine, Transport transport, FileSystem voteFiles)
             throws IOException {
         JraftConsensus consensus = new JraftConsensus(log.config(), stateMachine, transport, log.threads());
         boolean started = false;
@@ -164,8 +165,9 @@ public final class JraftConsensus implements Consensus {
         }
     }
 
-    private void open(LogLoader opening, LogFiles voteFiles, StateMachine stateMachine) throws IOException {
-        VoteStorage vote = VoteStorage.open(new StateFile(voteFiles, "vote", config.fsync()), driver::failing);
+    private void open(LogLoader opening, FileSystem voteFiles, StateMachine stateMachine) throws IOException {
+        VoteStorage vote = VoteStorage.open(
+                new StateFile(voteFiles, config.snapshotDirectory().resolve("vote"), config.fsync()), driver::failing);
         driver.resumeAt(vote.getTerm());
         LogLoader.Opened found = opening.finish();
         SegmentedLog opened = found.log();

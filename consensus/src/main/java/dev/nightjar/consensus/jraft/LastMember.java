@@ -8,9 +8,9 @@ import com.alipay.sofa.jraft.entity.EnumOutter.EntryType;
 import com.alipay.sofa.jraft.entity.LogEntry;
 import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.entity.PeerId;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogObserver;
-import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.consensus.log.LogOptions;
 import dev.nightjar.consensus.log.LogRecord;
 import dev.nightjar.consensus.log.SegmentedLog;
@@ -30,12 +30,14 @@ final class LastMember {
 
     /** See {@link RaftFiles#forceNewCluster}. */
     static void make(ConsensusConfig config, List<ByteBuffer> commands) throws IOException {
-        LogFiles voteFiles = config.instruments().disk().open(config.snapshotDirectory());
-        VoteStorage vote = VoteStorage.open(new StateFile(voteFiles, "vote", true), failure -> {});
+        FileSystem files = config.instruments().disk();
+        files.createDirectoriesDurably(config.snapshotDirectory());
+        VoteStorage vote =
+                VoteStorage.open(new StateFile(files, config.snapshotDirectory().resolve("vote"), true), failure -> {});
         LogOptions options = new LogOptions(
                 config.limits().segmentBytes(), true, config.instruments().ticker(), LogObserver.NONE, Runnable::run);
-        LogFiles files = config.instruments().disk().open(config.logDirectory());
-        try (SegmentedLog log = SegmentedLog.open(files, options, entry -> {})) {
+        files.createDirectoriesDurably(config.logDirectory());
+        try (SegmentedLog log = SegmentedLog.open(files, config.logDirectory(), options, entry -> {})) {
             vote.check(log);
             SnapshotFiles.check(config.snapshotDirectory(), log.firstIndex());
             long snapshot = SnapshotFiles.newest(config.snapshotDirectory());

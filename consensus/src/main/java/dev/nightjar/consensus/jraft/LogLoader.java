@@ -6,13 +6,14 @@ package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.entity.LogEntry;
 import dev.nightjar.common.ThreadTracker;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.ForwardingFileSystem;
 import dev.nightjar.consensus.ConsensusConfig;
-import dev.nightjar.consensus.log.HeldFiles;
-import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.consensus.log.LogOptions;
 import dev.nightjar.consensus.log.SegmentedLog;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -43,7 +44,7 @@ public final class LogLoader implements AutoCloseable {
     /** @param configurations the configuration entries that were found in the log */
     record Opened(SegmentedLog log, List<LogEntry> configurations) {}
 
-    private LogLoader(ConsensusConfig config, @Nullable LogFiles files) {
+    private LogLoader(ConsensusConfig config, @Nullable FileSystem files) {
         this.config = config;
         CompletableFuture<Opened> opening = new CompletableFuture<>();
         this.result = opening;
@@ -62,7 +63,7 @@ public final class LogLoader implements AutoCloseable {
     }
 
     /** Begins to read a log on a given file system. */
-    static LogLoader start(ConsensusConfig config, LogFiles files) {
+    static LogLoader start(ConsensusConfig config, FileSystem files) {
         return new LogLoader(config, files);
     }
 
@@ -71,11 +72,13 @@ public final class LogLoader implements AutoCloseable {
         return config;
     }
 
-    private LogFiles disk() throws IOException {
+    private FileSystem disk() throws IOException {
         if (!Files.isDirectory(config.logDirectory())) {
             awaitAllowed();
         }
-        return config.instruments().disk().open(config.logDirectory());
+        FileSystem files = config.instruments().disk();
+        files.createDirectoriesDurably(config.logDirectory());
+        return files;
     }
 
     private void awaitAllowed() throws IOException {
@@ -96,10 +99,18 @@ public final class LogLoader implements AutoCloseable {
         threads.start("nightjar-log-helper", task);
     }
 
-    private Opened open(LogFiles files) throws IOException {
+    private Opened open(FileSystem files) throws IOException {
         List<LogEntry> configurations = new ArrayList<>();
+        // Changes wait until the member is known to start, so a failed start leaves the disk untouched.
+        FileSystem gated = new ForwardingFileSystem(files) {
+            @Override
+            protected void beforeChange(Path path) throws IOException {
+                awaitAllowed();
+            }
+        };
         SegmentedLog log = SegmentedLog.open(
-                new HeldFiles(files, this::awaitAllowed),
+                gated,
+                config.logDirectory(),
                 new LogOptions(
                         config.limits().segmentBytes(),
                         config.fsync(),
@@ -124,7 +135,7 @@ public final class LogLoader implements AutoCloseable {
             return 0;
         }
         // Something has to be repaired first, which is not allowed yet.
-        try (SegmentedLog log = SegmentedLog.check(SegmentedLog.readOnly(config.logDirectory(), repair -> {}))) {
+        try (SegmentedLog log = SegmentedLog.check(config.logDirectory(), repair -> {})) {
             return log.lastIndex();
         }
     }

@@ -7,7 +7,7 @@ package dev.nightjar.consensus.jraft;
 import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotStorage;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotWriter;
-import dev.nightjar.consensus.log.OwnerOnlyFiles;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,7 +15,9 @@ import java.nio.file.StandardOpenOption;
 import java.util.Comparator;
 import java.util.stream.Stream;
 
-/** JRaft creates a snapshot's directory and metadata file with the process's umask, so this writer creates them first. */
+/**
+ * JRaft creates a snapshot's directory and metadata file with the process's umask, so this writer creates them first.
+ */
 final class OwnerOnlySnapshotWriter extends LocalSnapshotWriter {
     private volatile boolean synced;
 

@@ -4,10 +4,11 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogCheck;
 import dev.nightjar.consensus.StateMachine;
-import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.consensus.log.SegmentedLog;
 import dev.nightjar.consensus.log.StateFile;
 import java.io.IOException;
@@ -53,9 +54,10 @@ public final class RaftFiles {
     /** See {@link RaftFiles#checkLog}. */
     public static LogCheck checkLog(Path logDirectory, Path snapshotDirectory) throws IOException {
         List<LogCheck.Repair> repairs = new ArrayList<>();
-        LogFiles voteFiles = SegmentedLog.readOnly(snapshotDirectory, repairs::add);
-        VoteStorage vote = VoteStorage.open(new StateFile(voteFiles, "vote", false), failure -> {});
-        try (SegmentedLog log = SegmentedLog.check(SegmentedLog.readOnly(logDirectory, repairs::add))) {
+        FileSystem voteFiles = new ReadOnlyFileSystem(FileSystem.real());
+        VoteStorage vote =
+                VoteStorage.open(new StateFile(voteFiles, snapshotDirectory.resolve("vote"), false), failure -> {});
+        try (SegmentedLog log = SegmentedLog.check(logDirectory, repairs::add)) {
             vote.check(log);
             return new LogCheck(log.firstIndex(), log.lastIndex(), List.copyOf(repairs));
         }

@@ -10,8 +10,8 @@ import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotWriter;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.StateMachine;
-import dev.nightjar.consensus.log.DiskFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -68,7 +68,7 @@ final class Snapshots {
         try (Stream<Path> paths = Files.walk(directory)) {
             for (Path path : paths.toList()) {
                 if (Files.isDirectory(path)) {
-                    DiskFiles.syncDirectory(path);
+                    FileSystem.real().syncDirectory(path);
                 } else if (!writer.addFile(directory.relativize(path).toString(), SnapshotFiles.describe(path, meta))) {
                     throw new IOException("cannot add " + path);
                 }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.consensus.log;
 
+import dev.nightjar.common.fs.FileSystem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -19,6 +20,7 @@ final class GroupWriter {
     /** The buffer at first: many a member never has a larger group. */
     private static final int FIRST_BUFFER_BYTES = 64 << 10;
 
+    private final FileSystem files;
     private final LogOptions options;
     private ByteBuffer buffer = ByteBuffer.allocateDirect(FIRST_BUFFER_BYTES);
     private int[] offsets = new int[512];
@@ -31,7 +33,8 @@ final class GroupWriter {
     private long position;
     private long writeNanos;
 
-    GroupWriter(LogOptions options) {
+    GroupWriter(FileSystem files, LogOptions options) {
+        this.files = files;
         this.options = options;
     }
 
@@ -106,7 +109,7 @@ final class GroupWriter {
         int bytes = buffer.remaining();
         if (bytes > 0) {
             long begun = options.ticker().getAsLong();
-            segment.write(buffer, bufferStart);
+            files.writeWithRetry(segment.file, buffer, bufferStart);
             writeNanos += options.ticker().getAsLong() - begun;
             bufferStart += bytes;
         }

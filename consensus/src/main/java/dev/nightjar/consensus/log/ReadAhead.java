@@ -96,7 +96,7 @@ final class ReadAhead {
 
     private static Piece load(Segment segment, int cuts, long offset, int bytes) throws IOException {
         ByteBuffer buffer = ByteBuffer.allocate(Math.max(bytes, RecordFormat.HEADER_BYTES));
-        segment.file.read(buffer, offset);
+        segment.file.readFully(buffer, offset);
         return new Piece(segment, cuts, offset, buffer.flip());
     }
 

@@ -4,15 +4,15 @@
  */
 package dev.nightjar.consensus.log;
 
+import dev.nightjar.common.fs.FileHandle;
 import java.io.Closeable;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** One file of the log. The log thread appends and cuts; any thread reads. */
 final class Segment implements Closeable {
     final SegmentHeader header;
-    final LogFile file;
+    final FileHandle file;
     private final OffsetTable offsets = new OffsetTable();
 
     /** The file's size as it was prepared; records past it grow the file. */
@@ -24,7 +24,7 @@ final class Segment implements Closeable {
     /** Odd while the suffix is being cut. Changed by the log thread. */
     private final AtomicInteger cuts = new AtomicInteger();
 
-    Segment(SegmentHeader header, LogFile file, long limitBytes) {
+    Segment(SegmentHeader header, FileHandle file, long limitBytes) {
         this.header = header;
         this.file = file;
         this.limitBytes = limitBytes;
@@ -85,14 +85,9 @@ final class Segment implements Closeable {
         cuts.incrementAndGet();
         offsets.truncate(kept);
         endOffset = end;
-        file.truncate(end);
+        file.setSize(end);
         file.sync();
         cuts.incrementAndGet();
-    }
-
-    /** Writes bytes that start at {@code offset}; they count only after {@link #added}. */
-    void write(ByteBuffer bytes, long offset) throws IOException {
-        file.write(bytes, offset);
     }
 
     @Override

@@ -4,10 +4,14 @@
  */
 package dev.nightjar.consensus.log;
 
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
 import dev.nightjar.consensus.LogCorruptException;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -22,7 +26,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The state file {@code last} names the newest segment that may hold entries, so that its loss is detected. It moves
  * forward after a segment is created and before an entry is written to it, and backward before segments are removed. It
- * therefore never names a segment that a crash could leave missing. Logs of earlier versions get it with their next entry.
+ * therefore never names a segment that a crash could leave missing. Logs of earlier versions get it with their next
+ * entry.
  */
 final class SegmentDirectory {
     private static final String FIRST = "first";
@@ -32,7 +37,8 @@ final class SegmentDirectory {
     /** Of four mebibytes each with the usual segments. */
     private static final int REMOVED_PARTS = 16;
 
-    private final LogFiles files;
+    private final FileSystem files;
+    private final Path directory;
     private final StateFile first;
     private final StateFile last;
     private final LogOptions options;
@@ -44,12 +50,13 @@ final class SegmentDirectory {
     /** The content of {@link #last}, or null if there is no such file. */
     private @Nullable SegmentHeader recordedLast;
 
-    SegmentDirectory(LogFiles files, LogOptions options, SegmentPreparer preparer) {
+    SegmentDirectory(FileSystem files, Path directory, LogOptions options, SegmentPreparer preparer) {
         this.files = files;
+        this.directory = directory;
         this.options = options;
         this.preparer = preparer;
-        this.first = new StateFile(files, FIRST, options.sync());
-        this.last = new StateFile(files, LAST, options.sync());
+        this.first = new StateFile(files, directory.resolve(FIRST), options.sync());
+        this.last = new StateFile(files, directory.resolve(LAST), options.sync());
     }
 
     /** Whether a file of this name shows that its directory holds a log. */
@@ -69,13 +76,13 @@ final class SegmentDirectory {
         recordedLast = readLast();
         if (state == null) {
             if (recordedLast != null && found.isEmpty()) {
-                throw new LogCorruptException(files.describe(FIRST), 0, "the file and all segments are missing");
+                throw new LogCorruptException(describe(FIRST), 0, "the file and all segments are missing");
             }
             return List.of(openFresh(found));
         }
         ByteBuffer content = ByteBuffer.wrap(state);
         if (content.remaining() != 16) {
-            throw new LogCorruptException(files.describe(FIRST), 0, "unexpected content");
+            throw new LogCorruptException(describe(FIRST), 0, "unexpected content");
         }
         generation = content.getLong();
         firstIndex = content.getLong();
@@ -92,8 +99,7 @@ final class SegmentDirectory {
             remove(current.removeFirst());
         }
         if (current.isEmpty() || current.getFirst().firstIndex() > firstIndex) {
-            throw new LogCorruptException(
-                    files.describe(FIRST), 0, "the segment with entry " + firstIndex + " is missing");
+            throw new LogCorruptException(describe(FIRST), 0, "the segment with entry " + firstIndex + " is missing");
         }
         return current;
     }
@@ -104,7 +110,7 @@ final class SegmentDirectory {
             return null;
         }
         if (state.length != 16) {
-            throw new LogCorruptException(files.describe(LAST), 0, "unexpected content");
+            throw new LogCorruptException(describe(LAST), 0, "unexpected content");
         }
         ByteBuffer content = ByteBuffer.wrap(state);
         return new SegmentHeader(content.getLong(), content.getLong());
@@ -122,7 +128,7 @@ final class SegmentDirectory {
             }
         }
         throw new LogCorruptException(
-                files.describe(expected.fileName()),
+                describe(expected.fileName()),
                 0,
                 "the newest segment, with the entries from " + expected.firstIndex() + " on, is missing");
     }
@@ -149,7 +155,7 @@ final class SegmentDirectory {
                     || leftOver.firstIndex() != 1
                     || found.size() > 1
                     || holdsRecord(leftOver)) {
-                throw new LogCorruptException(files.describe(FIRST), 0, "the file is missing, but there are segments");
+                throw new LogCorruptException(describe(FIRST), 0, "the file is missing, but there are segments");
             }
         }
         for (Segment leftOver : found) {
@@ -165,7 +171,7 @@ final class SegmentDirectory {
     /** A log that was never completely created has a segment of zeros behind its header. */
     private static boolean holdsRecord(Segment segment) throws IOException {
         ByteBuffer head = ByteBuffer.allocate(RecordFormat.HEADER_BYTES);
-        segment.file.read(head, SegmentHeader.BYTES);
+        segment.file.readFully(head, SegmentHeader.BYTES);
         head.flip();
         while (head.hasRemaining()) {
             if (head.get() != 0) {
@@ -177,7 +183,7 @@ final class SegmentDirectory {
 
     private List<Segment> openAll() throws IOException {
         List<Segment> found = opened;
-        for (String name : files.list()) {
+        for (String name : files.list(directory)) {
             if (!SegmentHeader.isSegmentName(name)) {
                 continue;
             }
@@ -189,11 +195,11 @@ final class SegmentDirectory {
     }
 
     private Segment openOne(String name) throws IOException {
-        LogFile file = files.open(name);
+        FileHandle file = files.open(directory.resolve(name), OpenMode.SHARED);
         try {
-            SegmentHeader header = SegmentHeader.read(file, files.describe(name));
+            SegmentHeader header = SegmentHeader.read(file, describe(name));
             if (!header.fileName().equals(name)) {
-                throw new LogCorruptException(files.describe(name), 0, "the header belongs to " + header.fileName());
+                throw new LogCorruptException(describe(name), 0, "the header belongs to " + header.fileName());
             }
             return new Segment(header, file, file.size());
         } catch (IOException e) {
@@ -220,23 +226,24 @@ final class SegmentDirectory {
     }
 
     private Segment create(SegmentHeader header, int bytes) throws IOException {
-        String source;
+        Path source;
         long limit;
         if (preparer.isReady()) {
-            source = SegmentPreparer.PREPARED;
-            try (LogFile file = files.open(source)) {
+            source = directory.resolve(SegmentPreparer.PREPARED);
+            try (FileHandle file = files.open(source, OpenMode.READ_WRITE)) {
                 limit = file.size();
-                file.write(header.encode(), 0);
+                files.writeWithRetry(file, header.encode(), 0);
                 file.sync();
             }
         } else {
-            source = UNFINISHED;
+            source = directory.resolve(UNFINISHED);
             limit = bytes;
             // Memory that is given back at once: an idle server collects its garbage after minutes.
             try (Arena memory = Arena.ofConfined();
-                    LogFile file = files.create(source)) {
+                    FileHandle file = files.open(source, OpenMode.OVERWRITE)) {
                 int prepared = Math.min(bytes, LogOptions.FIRST_SEGMENT_BYTES);
-                file.write(
+                files.writeWithRetry(
+                        file,
                         memory.allocate(prepared)
                                 .asByteBuffer()
                                 .put(header.encode())
@@ -245,9 +252,10 @@ final class SegmentDirectory {
                 file.sync();
             }
         }
-        files.rename(source, header.fileName());
-        files.syncDirectory();
-        return new Segment(header, files.open(header.fileName()), limit);
+        Path path = directory.resolve(header.fileName());
+        files.rename(source, path);
+        files.syncDirectory(directory);
+        return new Segment(header, files.open(path, OpenMode.SHARED), limit);
     }
 
     /** Moves the first index, durably. */
@@ -278,7 +286,7 @@ final class SegmentDirectory {
     void removeInParts(Segment segment) throws IOException {
         long part = options.segmentBytes() / REMOVED_PARTS;
         for (long size = segment.file.size() - part; size >= part; size -= part) {
-            segment.file.truncate(size);
+            segment.file.setSize(size);
             segment.file.sync();
         }
         remove(segment);
@@ -287,11 +295,15 @@ final class SegmentDirectory {
     /** Closes a segment and removes its file, durably. */
     void remove(Segment segment) throws IOException {
         segment.close();
-        files.delete(segment.header.fileName());
-        files.syncDirectory();
+        files.deleteIfExists(directory.resolve(segment.header.fileName()));
+        files.syncDirectory(directory);
     }
 
     String describe(Segment segment) {
-        return files.describe(segment.header.fileName());
+        return describe(segment.header.fileName());
+    }
+
+    private String describe(String name) {
+        return directory.resolve(name).toString();
     }
 }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.consensus.log;
 
+import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.consensus.LogCorruptException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -42,9 +43,9 @@ record SegmentHeader(long generation, long firstIndex) {
     }
 
     /** Reads and checks a segment's header. */
-    static SegmentHeader read(LogFile file, String describedName) throws IOException {
+    static SegmentHeader read(FileHandle file, String describedName) throws IOException {
         ByteBuffer bytes = ByteBuffer.allocate(BYTES);
-        if (file.read(bytes, 0) < BYTES) {
+        if (file.readFully(bytes, 0) < BYTES) {
             throw new LogCorruptException(describedName, 0, "the file is shorter than its header");
         }
         bytes.flip();

@@ -4,9 +4,13 @@
  */
 package dev.nightjar.consensus.log;
 
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
@@ -28,13 +32,15 @@ final class SegmentPreparer implements AutoCloseable {
     /** Written and synced in steps, so that the disk never has much of it to write while a group waits. */
     private static final int STEP_BYTES = 1 << 20;
 
-    private final LogFiles files;
+    private final FileSystem files;
+    private final Path directory;
     private final Executor helper;
     private @Nullable CompletableFuture<Void> running;
     private volatile boolean stopped;
 
-    SegmentPreparer(LogFiles files, Executor helper) {
+    SegmentPreparer(FileSystem files, Path directory, Executor helper) {
         this.files = files;
+        this.directory = directory;
         this.helper = helper;
     }
 
@@ -51,25 +57,30 @@ final class SegmentPreparer implements AutoCloseable {
             return false;
         }
         running = null;
-        return files.exists(PREPARED);
+        return files.exists(directory.resolve(PREPARED));
     }
 
     private void write(int bytes) {
         try {
-            if (files.exists(PREPARED)) {
+            if (files.exists(directory.resolve(PREPARED))) {
                 return;
+            }
+            long usable = files.usableBytes(directory);
+            // Leave at least as much to other writers. Zero may mean that the free space is unknown.
+            if (usable != 0 && usable < 2L * bytes) {
+                throw new IOException("only " + usable + " bytes are free, the segment needs " + bytes);
             }
             // Memory that is given back at once: an idle server collects its garbage after minutes.
             try (Arena memory = Arena.ofConfined();
-                    LogFile file = files.createOptional(UNFINISHED, bytes)) {
+                    FileHandle file = files.open(directory.resolve(UNFINISHED), OpenMode.OVERWRITE)) {
                 ByteBuffer zeros = memory.allocate(STEP_BYTES).asByteBuffer();
                 for (long at = 0; at < bytes && !stopped; at += STEP_BYTES) {
-                    file.write(zeros.clear().limit((int) Math.min(STEP_BYTES, bytes - at)), at);
+                    file.writeFully(zeros.clear().limit((int) Math.min(STEP_BYTES, bytes - at)), at);
                     file.sync();
                 }
             }
             if (!stopped) {
-                files.rename(UNFINISHED, PREPARED);
+                files.rename(directory.resolve(UNFINISHED), directory.resolve(PREPARED));
             }
         } catch (IOException e) {
             // The log goes on with files that grow; if the disk is full it will find out by itself.
@@ -81,7 +92,7 @@ final class SegmentPreparer implements AutoCloseable {
     /** What was written of it may be the last room that the disk has. */
     private void removeUnfinished() {
         try {
-            files.delete(UNFINISHED);
+            files.deleteIfExists(directory.resolve(UNFINISHED));
         } catch (IOException e) {
             LOG.warn("could not remove an unfinished log segment: {}", e.toString());
         }

@@ -58,7 +58,7 @@ final class SegmentRecovery {
                         "entry " + (segment.lastIndex() + 1) + " is damaged"
                                 + (proof >= 0 ? ", but a later one at offset " + proof + " is whole" : ""));
             }
-            segment.file.truncate(offset);
+            segment.file.setSize(offset);
             segment.file.sync();
         }
         return previousTerm;

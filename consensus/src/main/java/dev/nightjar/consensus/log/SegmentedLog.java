@@ -4,6 +4,7 @@
  */
 package dev.nightjar.consensus.log;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.LogCheck;
 import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.LogObserver;
@@ -50,10 +51,14 @@ public final class SegmentedLog implements Closeable {
     private CompletableFuture<Void> removing = CompletableFuture.completedFuture(null);
 
     private SegmentedLog(
-            SegmentDirectory directory, SegmentPreparer preparer, LogOptions options, Recovered recovered) {
+            FileSystem files,
+            SegmentDirectory directory,
+            SegmentPreparer preparer,
+            LogOptions options,
+            Recovered recovered) {
         this.directory = directory;
         this.preparer = preparer;
-        this.writer = new GroupWriter(options);
+        this.writer = new GroupWriter(files, options);
         this.helper = options.helper();
         this.segments = recovered.segments().toArray(new Segment[0]);
         this.recoveredTerm = recovered.lastTerm();
@@ -67,15 +72,16 @@ public final class SegmentedLog implements Closeable {
      * @param listener sees the entries that are no ordinary commands
      * @throws LogCorruptException if a file is damaged in a way that no crash explains
      */
-    public static SegmentedLog open(LogFiles files, LogOptions options, RecoveryListener listener) throws IOException {
-        SegmentPreparer preparer = new SegmentPreparer(files, options.helper());
-        SegmentDirectory directory = new SegmentDirectory(files, options, preparer);
+    public static SegmentedLog open(FileSystem files, Path path, LogOptions options, RecoveryListener listener)
+            throws IOException {
+        SegmentPreparer preparer = new SegmentPreparer(files, path, options.helper());
+        SegmentDirectory directory = new SegmentDirectory(files, path, options, preparer);
         boolean opened = false;
         try {
             List<Segment> all = directory.open();
             long lastTerm = recover(all, directory, listener);
             opened = true;
-            return new SegmentedLog(directory, preparer, options, new Recovered(all, lastTerm));
+            return new SegmentedLog(files, directory, preparer, options, new Recovered(all, lastTerm));
         } finally {
             if (!opened) {
                 preparer.close();
@@ -89,16 +95,13 @@ public final class SegmentedLog implements Closeable {
         return names.stream().anyMatch(SegmentDirectory::isLogFile);
     }
 
-    /** The files of a log that is only looked at; {@code repairs} hears of what would be cut or removed. */
-    public static LogFiles readOnly(Path directory, Consumer<LogCheck.Repair> repairs) {
-        return new ReadOnlyLogFiles(directory, repairs);
-    }
-
-    /** Reads a log that is there and is only looked at, as {@link #open} does; it takes no entries. */
-    public static SegmentedLog check(LogFiles files) throws IOException {
+    /**
+     * Opens an existing log read-only. The repairs that {@link #open} would make are passed to {@code repairs} instead.
+     */
+    public static SegmentedLog check(Path directory, Consumer<LogCheck.Repair> repairs) throws IOException {
         LogOptions options =
                 new LogOptions(LogOptions.MAX_SEGMENT_BYTES, false, () -> 0, LogObserver.NONE, Runnable::run);
-        return open(files, options, entry -> {});
+        return open(new DryRunFileSystem(repairs), directory, options, entry -> {});
     }
 
     /** The segments, read through, and the term of their last entry. */

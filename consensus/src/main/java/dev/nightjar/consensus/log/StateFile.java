@@ -4,9 +4,13 @@
  */
 package dev.nightjar.consensus.log;
 
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
 import dev.nightjar.consensus.LogCorruptException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -22,48 +26,48 @@ public final class StateFile {
     /** State files hold a few numbers and names. */
     static final int MAX_CONTENT_BYTES = 4096;
 
-    private final LogFiles files;
-    private final String name;
+    private final FileSystem files;
+    private final Path path;
     private final boolean sync;
 
-    public StateFile(LogFiles files, String name, boolean sync) {
+    public StateFile(FileSystem files, Path path, boolean sync) {
         this.files = files;
-        this.name = name;
+        this.path = path;
         this.sync = sync;
     }
 
     /** The name of the file as an operator knows it. */
     public String describe() {
-        return files.describe(name);
+        return path.toString();
     }
 
     /** The content, or null if the file was never written. */
     public byte @Nullable [] read() throws IOException {
-        if (!files.exists(name)) {
+        if (!files.exists(path)) {
             return null;
         }
         ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + MAX_CONTENT_BYTES);
-        try (LogFile file = files.open(name)) {
-            file.read(bytes, 0);
+        try (FileHandle file = files.open(path, OpenMode.SHARED)) {
+            file.readFully(bytes, 0);
         }
         bytes.flip();
         if (bytes.remaining() < HEADER_BYTES || bytes.getInt() != MAGIC) {
-            throw new LogCorruptException(files.describe(name), 0, "not a state file");
+            throw new LogCorruptException(describe(), 0, "not a state file");
         }
         int version = bytes.getInt();
         if (version != VERSION) {
-            throw new IOException(files.describe(name) + " has format " + version + "; this version reads format "
-                    + VERSION + " only");
+            throw new IOException(
+                    describe() + " has format " + version + "; this version reads format " + VERSION + " only");
         }
         int length = bytes.getInt();
         int checksum = bytes.getInt();
         if (length != bytes.remaining()) {
-            throw new LogCorruptException(files.describe(name), 8, "wrong length");
+            throw new LogCorruptException(describe(), 8, "wrong length");
         }
         byte[] content = new byte[length];
         bytes.get(content);
         if (checksum != checksum(content)) {
-            throw new LogCorruptException(files.describe(name), HEADER_BYTES, "wrong checksum");
+            throw new LogCorruptException(describe(), HEADER_BYTES, "wrong checksum");
         }
         return content;
     }
@@ -76,16 +80,16 @@ public final class StateFile {
         ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + content.length);
         bytes.putInt(MAGIC).putInt(VERSION).putInt(content.length).putInt(checksum(content));
         bytes.put(content).flip();
-        String temporary = name + ".tmp";
-        try (LogFile file = files.create(temporary)) {
-            file.write(bytes, 0);
+        Path temporary = path.resolveSibling(path.getFileName() + ".tmp");
+        try (FileHandle file = files.open(temporary, OpenMode.OVERWRITE)) {
+            files.writeWithRetry(file, bytes, 0);
             if (sync) {
                 file.sync();
             }
         }
-        files.rename(temporary, name);
+        files.rename(temporary, path);
         if (sync) {
-            files.syncDirectory();
+            files.syncDirectory(path.resolveSibling(""));
         }
     }
 

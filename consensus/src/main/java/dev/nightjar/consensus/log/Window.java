@@ -4,6 +4,7 @@
  */
 package dev.nightjar.consensus.log;
 
+import dev.nightjar.common.fs.FileHandle;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
@@ -12,14 +13,14 @@ final class Window {
     private static final int READ_BYTES = 1 << 20;
     private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(4096);
 
-    private final LogFile file;
+    private final FileHandle file;
     private final long fileSize;
     private ByteBuffer buffer;
 
     /** The offset in the file of the buffer's first byte. */
     private long start;
 
-    Window(LogFile file) throws IOException {
+    Window(FileHandle file) throws IOException {
         this.file = file;
         this.fileSize = file.size();
         this.buffer = ByteBuffer.allocateDirect(READ_BYTES).limit(0);
@@ -71,7 +72,7 @@ final class Window {
         buffer.clear();
         int want = (int) Math.min(buffer.capacity(), fileSize - offset);
         buffer.limit(want);
-        int read = file.read(buffer, offset);
+        int read = file.readFully(buffer, offset);
         if (read < want) {
             throw new IOException("file shrank while it was read");
         }

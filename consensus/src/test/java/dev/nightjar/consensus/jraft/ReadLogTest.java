@@ -7,6 +7,7 @@ package dev.nightjar.consensus.jraft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogCorruptException;
@@ -14,7 +15,6 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.log.CountingFiles;
-import dev.nightjar.consensus.log.DiskFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -119,7 +119,7 @@ class ReadLogTest {
 
     /** Reads the log, gives it up and returns how many files of it are open still. */
     private int openAfterGivingUp() throws IOException {
-        CountingFiles files = new CountingFiles(DiskFiles.at(directory.resolve("wal")));
+        CountingFiles files = new CountingFiles(FileSystem.real());
         LogLoader.start(config(), files).close();
         assertThat(files.opened()).isGreaterThan(1);
         return files.open();
@@ -139,7 +139,7 @@ class ReadLogTest {
         Files.write(segment, bytes);
         assertThat(openAfterGivingUp()).isZero();
 
-        CountingFiles files = new CountingFiles(DiskFiles.at(directory.resolve("wal")));
+        CountingFiles files = new CountingFiles(FileSystem.real());
         try (LogLoader log = LogLoader.start(config(), files)) {
             assertThatThrownBy(log::finish).isInstanceOf(LogCorruptException.class);
         }

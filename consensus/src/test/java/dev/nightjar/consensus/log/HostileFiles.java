@@ -4,10 +4,17 @@
  */
 package dev.nightjar.consensus.log;
 
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
+import java.io.Closeable;
 import java.io.FileNotFoundException;
 import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -22,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * crash, in any order and in pieces; names last only after a sync of the directory. It can fail, write half, or crash
  * at a chosen step.
  */
-public final class HostileFiles implements LogFiles {
+public final class HostileFiles implements FileSystem {
     /** What a disk writes as a whole. */
     static final int SECTOR_BYTES = 512;
 
@@ -167,48 +174,49 @@ public final class HostileFiles implements LogFiles {
         }
     }
 
-    @Override
+    /** Returns the sorted names of all files. */
     public synchronized List<String> list() {
-        return List.copyOf(names.keySet());
+        return names.keySet().stream().sorted().toList();
     }
 
     @Override
-    public synchronized boolean exists(String name) {
-        return names.containsKey(name);
+    public List<String> list(Path directory) {
+        return list();
     }
 
     @Override
-    public synchronized LogFile open(String name) throws IOException {
-        return new HostileFile(inode(name));
+    public synchronized boolean exists(Path path) {
+        return names.containsKey(name(path));
     }
 
     @Override
-    public synchronized LogFile create(String name) throws IOException {
+    public synchronized FileHandle open(Path path, OpenMode mode) throws IOException {
+        if (mode.creates()) {
+            wholeStep();
+            names.put(name(path), new Inode());
+            namesChanged();
+        }
+        return new HostileFile(inode(name(path)));
+    }
+
+    @Override
+    public synchronized void rename(Path source, Path target) throws IOException {
         wholeStep();
-        Inode inode = new Inode();
-        names.put(name, inode);
-        namesChanged();
-        return new HostileFile(inode);
-    }
-
-    @Override
-    public synchronized void rename(String from, String to) throws IOException {
-        wholeStep();
-        Inode inode = inode(from);
-        names.remove(from);
-        names.put(to, inode);
-        namesChanged();
-    }
-
-    @Override
-    public synchronized void delete(String name) throws IOException {
-        wholeStep();
-        names.remove(name);
+        Inode inode = inode(name(source));
+        names.remove(name(source));
+        names.put(name(target), inode);
         namesChanged();
     }
 
     @Override
-    public synchronized void syncDirectory() throws IOException {
+    public synchronized void delete(Path path) throws IOException {
+        wholeStep();
+        names.remove(name(path));
+        namesChanged();
+    }
+
+    @Override
+    public synchronized void syncDirectory(Path directory) throws IOException {
         wholeStep();
         durableNames.clear();
         durableNames.putAll(names);
@@ -216,8 +224,22 @@ public final class HostileFiles implements LogFiles {
     }
 
     @Override
-    public String describe(String name) {
-        return "hostile/" + name;
+    public void createDirectories(Path directory) {
+        throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public void link(Path link, Path existing) {
+        throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public Closeable lock(Path path) {
+        throw new UnsupportedOperationException();
+    }
+
+    private static String name(Path path) {
+        return String.valueOf(path.getFileName());
     }
 
     /** A file's bytes: as they read, and as they are on the disk. */
@@ -242,7 +264,7 @@ public final class HostileFiles implements LogFiles {
     }
 
     /** An open file. */
-    private final class HostileFile implements LogFile {
+    private final class HostileFile implements FileHandle {
         private @Nullable Inode inode;
 
         HostileFile(Inode inode) {
@@ -261,6 +283,9 @@ public final class HostileFiles implements LogFiles {
             synchronized (HostileFiles.this) {
                 byte[] bytes = inode().current;
                 int n = (int) Math.max(0, Math.min(target.remaining(), bytes.length - position));
+                if (n == 0) {
+                    return -1;
+                }
                 target.put(bytes, (int) position, n);
                 reads++;
                 bytesRead += n;
@@ -269,7 +294,7 @@ public final class HostileFiles implements LogFiles {
         }
 
         @Override
-        public void write(ByteBuffer source, long position) throws IOException {
+        public int write(ByteBuffer source, long position) throws IOException {
             synchronized (HostileFiles.this) {
                 boolean half = step();
                 int n = half ? source.remaining() / 2 : source.remaining();
@@ -281,6 +306,7 @@ public final class HostileFiles implements LogFiles {
                 if (half) {
                     throw new IOException("no space left on device");
                 }
+                return n;
             }
         }
 
@@ -301,13 +327,18 @@ public final class HostileFiles implements LogFiles {
         }
 
         @Override
-        public void truncate(long size) throws IOException {
+        public void setSize(long size) throws IOException {
             synchronized (HostileFiles.this) {
                 wholeStep();
                 if (size < inode().current.length) {
                     inode().current = Arrays.copyOf(inode().current, (int) size);
                 }
             }
+        }
+
+        @Override
+        public MemorySegment map(long bytes, Arena arena) {
+            throw new UnsupportedOperationException();
         }
 
         @Override

@@ -6,16 +6,16 @@ package dev.nightjar.consensus.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.ForwardingFileSystem;
+import dev.nightjar.common.fs.OpenMode;
 import dev.nightjar.consensus.LogObserver;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Random;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -90,7 +90,7 @@ class LogFaultTest {
     void without_sync_a_log_survives_a_kill_and_never_waits_for_the_disk() throws Exception {
         HostileFiles files = new HostileFiles();
         LogOptions options = new LogOptions(Logs.SEGMENT_BYTES, false, System::nanoTime, LogObserver.NONE, task -> {});
-        try (SegmentedLog log = SegmentedLog.open(files, options, entry -> {})) {
+        try (SegmentedLog log = SegmentedLog.open(files, Logs.DIRECTORY, options, entry -> {})) {
             log.append(Logs.group(1, 4, 1));
             long syncs = files.syncs();
             for (int i = 1; i < 5; i++) {
@@ -105,7 +105,7 @@ class LogFaultTest {
 
     @Test
     void a_state_too_large_for_its_file_is_refused() throws Exception {
-        StateFile file = new StateFile(new HostileFiles(), "state", true);
+        StateFile file = new StateFile(new HostileFiles(), Logs.DIRECTORY.resolve("state"), true);
         file.write(new byte[StateFile.MAX_CONTENT_BYTES]);
         assertThat(file.read()).hasSize(StateFile.MAX_CONTENT_BYTES);
         assertThatThrownBy(() -> file.write(new byte[StateFile.MAX_CONTENT_BYTES + 1]))
@@ -132,80 +132,21 @@ class LogFaultTest {
                 .isFalse();
     }
 
-    /** A disk on which the file that the helper prepares never fits. */
-    private static final class HelperDiskFull implements LogFiles {
-        private final HostileFiles files;
+    /** A disk that has no space for the preallocated segment. */
+    private static final class HelperDiskFull extends ForwardingFileSystem {
         private int refused;
 
-        HelperDiskFull(HostileFiles files) {
-            this.files = files;
+        HelperDiskFull(FileSystem delegate) {
+            super(delegate);
         }
 
         @Override
-        public LogFile create(String name) throws IOException {
-            if (name.startsWith(SegmentPreparer.PREPARED)) {
+        public FileHandle open(Path path, OpenMode mode) throws IOException {
+            if (mode.creates() && String.valueOf(path.getFileName()).startsWith(SegmentPreparer.PREPARED)) {
                 refused++;
                 throw new IOException("no space left on device");
             }
-            return files.create(name);
-        }
-
-        @Override
-        public List<String> list() {
-            return files.list();
-        }
-
-        @Override
-        public boolean exists(String name) {
-            return files.exists(name);
-        }
-
-        @Override
-        public LogFile open(String name) throws IOException {
-            return files.open(name);
-        }
-
-        @Override
-        public void rename(String from, String to) throws IOException {
-            files.rename(from, to);
-        }
-
-        @Override
-        public void delete(String name) throws IOException {
-            files.delete(name);
-        }
-
-        @Override
-        public void syncDirectory() throws IOException {
-            files.syncDirectory();
-        }
-
-        @Override
-        public String describe(String name) {
-            return files.describe(name);
-        }
-    }
-
-    @Test
-    void a_write_is_tried_again_for_as_long_as_room_is_made() throws IOException {
-        Path full = Path.of("/dev/full");
-        assumeTrue(Files.exists(full));
-        AtomicInteger asked = new AtomicInteger();
-        try (LogFile file = DiskFile.open(full, failure -> asked.incrementAndGet() < 5)) {
-            assertThatThrownBy(() -> file.write(ByteBuffer.allocate(1), 0)).isInstanceOf(IOException.class);
-        }
-        assertThat(asked).hasValue(5);
-    }
-
-    @Test
-    void a_failure_of_the_machines_disk_names_the_file() throws IOException {
-        Path full = Path.of("/dev/full");
-        assumeTrue(Files.exists(full));
-        try (LogFile file = DiskFile.open(full, failure -> false)) {
-            assertThatThrownBy(() -> file.write(ByteBuffer.allocate(1), 0))
-                    .isInstanceOf(IOException.class)
-                    .hasMessageContaining("/dev/full")
-                    .hasMessageContaining("No space left on device");
+            return super.open(path, mode);
         }
     }
 }

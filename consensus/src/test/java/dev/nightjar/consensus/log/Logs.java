@@ -6,10 +6,12 @@ package dev.nightjar.consensus.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.LogObserver;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -18,14 +20,17 @@ final class Logs {
     /** Small segments: a handful of groups fills one. */
     static final int SEGMENT_BYTES = 4096;
 
+    /** The log directory on a {@link HostileFiles}, which ignores it. */
+    static final Path DIRECTORY = Path.of("hostile");
+
     private Logs() {}
 
     static LogOptions options() {
         return new LogOptions(SEGMENT_BYTES, true, System::nanoTime, LogObserver.NONE, Runnable::run);
     }
 
-    static SegmentedLog open(LogFiles files) throws IOException {
-        return SegmentedLog.open(files, options(), entry -> {});
+    static SegmentedLog open(FileSystem files) throws IOException {
+        return SegmentedLog.open(files, DIRECTORY, options(), entry -> {});
     }
 
     static LogRecord entry(long index, long term, String payload) {

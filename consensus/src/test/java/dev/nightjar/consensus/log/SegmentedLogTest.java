@@ -7,6 +7,7 @@ package dev.nightjar.consensus.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.LogObserver;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -79,7 +80,7 @@ class SegmentedLogTest {
             log.append(Logs.group(6, 4, 1));
         }
         List<Long> shown = new ArrayList<>();
-        SegmentedLog.open(files, Logs.options(), entry -> shown.add(entry.index()))
+        SegmentedLog.open(files, Logs.DIRECTORY, Logs.options(), entry -> shown.add(entry.index()))
                 .close();
         assertThat(shown).containsExactly(5L);
     }
@@ -204,7 +205,7 @@ class SegmentedLogTest {
     @Test
     void reading_in_order_takes_few_reads_and_reading_at_random_reads_little() throws Exception {
         LogOptions options = new LogOptions(4 << 20, true, System::nanoTime, LogObserver.NONE, Runnable::run);
-        try (SegmentedLog log = SegmentedLog.open(files, options, entry -> {})) {
+        try (SegmentedLog log = SegmentedLog.open(files, Logs.DIRECTORY, options, entry -> {})) {
             for (int i = 0; i < 100; i++) {
                 log.append(Logs.group(1 + 100L * i, 100, 1));
             }
@@ -243,8 +244,10 @@ class SegmentedLogTest {
             }
         };
         LogOptions options = new LogOptions(Logs.SEGMENT_BYTES, true, System::nanoTime, observer, Runnable::run);
-        LogFiles disk = DiskFiles.at(directory.resolve("new").resolve("wal"));
-        try (SegmentedLog log = SegmentedLog.open(disk, options, entry -> {})) {
+        FileSystem disk = FileSystem.real();
+        Path wal = directory.resolve("new").resolve("wal");
+        disk.createDirectoriesDurably(wal);
+        try (SegmentedLog log = SegmentedLog.open(disk, wal, options, entry -> {})) {
             for (int i = 0; i < 50; i++) {
                 log.append(Logs.group(1 + 4L * i, 4, 1));
                 Thread.currentThread().interrupt();
@@ -253,7 +256,7 @@ class SegmentedLogTest {
             }
             assertThat(syncs).hasSizeGreaterThanOrEqualTo(50);
         }
-        try (SegmentedLog log = SegmentedLog.open(disk, options, entry -> {})) {
+        try (SegmentedLog log = SegmentedLog.open(disk, wal, options, entry -> {})) {
             Logs.assertHolds(log, 1, 200);
         }
     }

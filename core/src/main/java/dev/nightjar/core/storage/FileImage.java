@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.storage;
 
-import dev.nightjar.core.storage.FileSystem.StoreFile;
+import dev.nightjar.common.fs.FileHandle;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -27,7 +27,7 @@ final class FileImage implements AutoCloseable {
     private MemorySegment memory = MemorySegment.NULL;
 
     /** The bytes of a file, valid until the next call. */
-    MemorySegment read(StoreFile file, Path path) throws IOException {
+    MemorySegment read(FileHandle file, Path path) throws IOException {
         long size = file.size();
         if (size > memory.byteSize()) {
             memory = arena.allocate(size, Long.BYTES);

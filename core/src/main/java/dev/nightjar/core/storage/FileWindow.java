@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.storage;
 
-import dev.nightjar.core.storage.FileSystem.StoreFile;
+import dev.nightjar.common.fs.FileHandle;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -25,14 +25,14 @@ final class FileWindow {
     /** From {@link #start} on; of the file are the first {@link #length} bytes. */
     private ByteBuffer memory = ByteBuffer.allocate(0);
 
-    private @Nullable StoreFile file;
+    private @Nullable FileHandle file;
     private Path path = Path.of("");
     private long size;
     private long start;
     private int length;
 
     /** From now on reads this file. */
-    void open(StoreFile newFile, Path newPath) throws IOException {
+    void open(FileHandle newFile, Path newPath) throws IOException {
         file = newFile;
         path = newPath;
         size = newFile.size();

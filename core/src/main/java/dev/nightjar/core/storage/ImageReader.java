@@ -4,7 +4,9 @@
  */
 package dev.nightjar.core.storage;
 
-import dev.nightjar.core.storage.FileSystem.StoreFile;
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -13,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /** Reads an image from front to back, checking every byte. One thread. */
 public final class ImageReader implements AutoCloseable {
 
-    private final StoreFile file;
+    private final FileHandle file;
     private final Path path;
     private final long size;
     private final ImageHead head;
@@ -23,7 +25,7 @@ public final class ImageReader implements AutoCloseable {
     private int number;
     private int kind;
 
-    private ImageReader(StoreFile file, Path path) throws IOException {
+    private ImageReader(FileHandle file, Path path) throws IOException {
         this.file = file;
         this.path = path;
         this.size = file.size();
@@ -56,7 +58,7 @@ public final class ImageReader implements AutoCloseable {
      * @throws CorruptStoreException if head or end are not those of an image
      */
     static ImageReader open(FileSystem files, Path path) throws IOException {
-        StoreFile file = files.open(path, false);
+        FileHandle file = files.open(path, OpenMode.READ_WRITE);
         ImageReader reader = null;
         try {
             reader = new ImageReader(file, path);

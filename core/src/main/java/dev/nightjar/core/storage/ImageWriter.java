@@ -4,7 +4,9 @@
  */
 package dev.nightjar.core.storage;
 
-import dev.nightjar.core.storage.FileSystem.StoreFile;
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -21,7 +23,7 @@ public final class ImageWriter {
     private final SegmentLog log;
     private final Images images;
     private final Path path;
-    private final StoreFile file;
+    private final FileHandle file;
     private final ImageHead head;
     private final ByteBuffer header = ImageFormat.allocate(ImageFormat.CHUNK_HEADER_BYTES);
     private ByteBuffer chunk = ImageFormat.allocate(1 << 20);
@@ -37,10 +39,10 @@ public final class ImageWriter {
         if (files.exists(path)) {
             files.delete(path);
         }
-        this.file = files.open(path, true);
+        this.file = files.open(path, OpenMode.CREATE_NEW);
         boolean begun = false;
         try {
-            Segment.writeFully(file, ImageFormat.fileHeader(), 0);
+            file.writeFully(ImageFormat.fileHeader(), 0);
             end = ImageFormat.FILE_HEADER_BYTES;
             write(ImageFormat.HEAD, head.encode());
             begun = true;
@@ -65,7 +67,7 @@ public final class ImageWriter {
         chunk.clear();
         chunk.putInt(length).putInt(0).putInt(kind).putInt(number).put(payload).flip();
         chunk.putInt(ImageFormat.CRC, ImageFormat.crc(chunk, head.storeId()));
-        Segment.writeFully(file, chunk, end);
+        file.writeFully(chunk, end);
         end += chunk.limit();
         number++;
     }

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.storage;
 
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

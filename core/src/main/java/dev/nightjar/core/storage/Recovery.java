@@ -4,7 +4,9 @@
  */
 package dev.nightjar.core.storage;
 
-import dev.nightjar.core.storage.FileSystem.StoreFile;
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
@@ -17,8 +19,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads the segments of a directory, verifies all but the sealed ones that the image lists, and decides what to do about damage.
- * One thread, once.
+ * Reads the segments of a directory, verifies all but the sealed ones that the image lists, and decides what to do
+ * about damage. One thread, once.
  *
  * <p>A segment is mapped only when it is known how far it has been written, and only so far.
  *
@@ -29,7 +31,6 @@ import org.slf4j.LoggerFactory;
  *   some frame or header anywhere says "durable up to" beyond it   the bytes were safe once: damage, refuse
  *   none does                                                      a crash took them: cut there, drop what follows
  * </pre>
- *
  * What is cut is replayed from the consensus log, which is kept from the last durable frame on.
  */
 final class Recovery {
@@ -319,7 +320,7 @@ final class Recovery {
 
     private void suspect(SegmentName name, long storeId, FileImage image) throws IOException {
         Path path = directory.resolve(name.toString());
-        try (StoreFile file = files.open(path, false)) {
+        try (FileHandle file = files.open(path, OpenMode.READ_WRITE)) {
             MemorySegment memory = image.read(file, path);
             SegmentHeader header = SegmentHeader.decode(memory, path);
             if (header != null) {

@@ -4,7 +4,9 @@
  */
 package dev.nightjar.core.storage;
 
-import dev.nightjar.core.storage.FileSystem.StoreFile;
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
@@ -69,7 +71,7 @@ final class ScrubPass {
 
     private void read(Segment segment, int bytes) throws IOException {
         chunk.clear().limit(bytes);
-        try (StoreFile file = files.openToRead(segment.path())) {
+        try (FileHandle file = files.open(segment.path(), OpenMode.READ)) {
             while (chunk.hasRemaining()) {
                 if (file.read(chunk, offset + chunk.position()) <= 0) {
                     throw segment.corrupt(offset + chunk.position(), "the end of the segment is missing");

@@ -4,7 +4,9 @@
  */
 package dev.nightjar.core.storage;
 
-import dev.nightjar.core.storage.FileSystem.StoreFile;
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;
@@ -28,7 +30,7 @@ final class Segment {
 
     /**
      * Room that is made at once ahead of the frames: a millisecond of zeros, and few enough maps for a segment. The
-     * bytes are written, not only promised by the file's length: see {@link StoreFile#map}.
+     * bytes are written, not only promised by the file's length: see {@link FileHandle#map}.
      */
     static final int ROOM_BYTES = 4 << 20;
 
@@ -40,16 +42,13 @@ final class Segment {
 
     private static final int ZEROS_BYTES = 64 << 10;
 
-    /** A write that makes no progress this often in a row is an error. */
-    private static final int MAX_EMPTY_WRITES = 3;
-
     /** Change only when a file under construction is finished, before others know the segment. */
     private SegmentHeader header;
 
     private Path path;
     private FrameTable table = new FrameTable();
     private final SegmentUsage usage = new SegmentUsage();
-    private @Nullable StoreFile file;
+    private @Nullable FileHandle file;
     private volatile MemorySegment memory = MemorySegment.NULL;
 
     /** Owns {@link #memory} and the shorter mappings that it has replaced; null while nothing is mapped. */
@@ -66,7 +65,7 @@ final class Segment {
     private final BlockChecksums blocks = new BlockChecksums();
     private volatile Consumer<CorruptStoreException> corruptionListener = finding -> {};
 
-    Segment(SegmentHeader header, Path path, StoreFile file) {
+    Segment(SegmentHeader header, Path path, FileHandle file) {
         this.header = header;
         this.path = path;
         this.file = file;
@@ -75,10 +74,10 @@ final class Segment {
 
     /** Creates a file with nothing but its header, neither synced nor mapped. */
     static Segment create(FileSystem files, Path path, SegmentHeader header) throws IOException {
-        StoreFile file = files.open(path, true);
+        FileHandle file = files.open(path, OpenMode.CREATE_NEW);
         boolean created = false;
         try {
-            writeFully(file, header.encode(), 0);
+            file.writeFully(header.encode(), 0);
             Segment segment = new Segment(header, path, file);
             created = true;
             return segment;
@@ -138,10 +137,10 @@ final class Segment {
 
     /** Writes a frame at the end and lets readers see it. */
     void append(ByteBuffer frame, FrameInfo info, long frameRowBytes) throws IOException {
-        StoreFile target = open();
+        FileHandle target = open();
         long start = end;
         long newEnd = start + frame.remaining();
-        writeFully(target, frame, start);
+        target.writeFully(frame, start);
         // A merged file is not read before it is finished.
         if (!header.isPacked() && newEnd > memory.byteSize()) {
             makeRoom(target, newEnd);
@@ -174,14 +173,14 @@ final class Segment {
         targetBytes = bytes;
     }
 
-    private void makeRoom(StoreFile target, long from) throws IOException {
+    private void makeRoom(FileHandle target, long from) throws IOException {
         long size = Math.max(from, Math.min(targetBytes, from + ROOM_BYTES));
         long written = from;
         try {
             ByteBuffer zeros = ByteBuffer.allocateDirect((int) Math.min(ZEROS_BYTES, size - from));
             while (written < size) {
                 zeros.clear().limit((int) Math.min(zeros.capacity(), size - written));
-                writeFully(target, zeros, written);
+                target.writeFully(zeros, written);
                 written += zeros.limit();
             }
         } catch (IOException e) {
@@ -229,7 +228,7 @@ final class Segment {
 
     /** Cuts everything behind {@code offset} off, durably. Recovery only: nobody reads yet. */
     void cut(long offset) throws IOException {
-        StoreFile target = open();
+        FileHandle target = open();
         target.setSize(offset);
         target.sync();
     }
@@ -243,8 +242,8 @@ final class Segment {
 
     /** Completes a file under construction: its header, its length, its durability, its final name. */
     void finish(SegmentHeader finalHeader, FileSystem files, Path finalPath) throws IOException {
-        StoreFile target = open();
-        writeFully(target, finalHeader.encode(), 0);
+        FileHandle target = open();
+        target.writeFully(finalHeader.encode(), 0);
         target.setSize(end);
         target.sync();
         map(end);
@@ -253,19 +252,6 @@ final class Segment {
         files.rename(path, finalPath);
         header = finalHeader;
         path = finalPath;
-    }
-
-    static void writeFully(StoreFile file, ByteBuffer bytes, long position) throws IOException {
-        long at = position;
-        int empty = 0;
-        while (bytes.hasRemaining()) {
-            int written = file.write(bytes, at);
-            at += written;
-            empty = written == 0 ? empty + 1 : 0;
-            if (empty == MAX_EMPTY_WRITES) {
-                throw new IOException("the file takes no more bytes at " + at);
-            }
-        }
     }
 
     // ---- under the sync lock
@@ -280,7 +266,7 @@ final class Segment {
 
     /** Gives back what was preallocated, makes the whole segment durable and closes the file; the map stays. */
     void seal() throws IOException {
-        StoreFile target = file;
+        FileHandle target = file;
         if (target == null) {
             return;
         }
@@ -325,15 +311,15 @@ final class Segment {
 
     /** Closes the file as it is; the mapping stays. */
     void closeFile() throws IOException {
-        StoreFile target = file;
+        FileHandle target = file;
         file = null;
         if (target != null) {
             target.close();
         }
     }
 
-    private StoreFile open() {
-        StoreFile target = file;
+    private FileHandle open() {
+        FileHandle target = file;
         if (target == null) {
             throw new IllegalStateException(path + " is sealed");
         }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.storage;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.storage.RecordStore.PendingCheckpoint;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -413,7 +414,7 @@ public final class SegmentLog implements RecordStore {
                 step.run();
                 return;
             } catch (IOException e) {
-                if (!options.files.makeRoom(e)) {
+                if (!options.files.reclaimSpace(e)) {
                     throw failure.failed(what, e);
                 }
             }

@@ -4,7 +4,9 @@
  */
 package dev.nightjar.core.storage;
 
-import dev.nightjar.core.storage.FileSystem.StoreFile;
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
@@ -44,7 +46,7 @@ record SegmentScan(
             FileSystem files, Path directory, SegmentName name, FileWindow window, @Nullable ImageHead image)
             throws IOException {
         Path path = directory.resolve(name.toString());
-        StoreFile file = files.open(path, false);
+        FileHandle file = files.open(path, OpenMode.READ_WRITE);
         Segment segment = null;
         try {
             window.open(file, path);

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.storage;
 
+import dev.nightjar.common.fs.FileSystem;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -43,7 +44,7 @@ final class SegmentScans implements AutoCloseable {
         this.names = names;
         this.image = image;
         names.forEach(name -> scans.add(new CompletableFuture<>()));
-        for (int i = 1; i < Math.min(files.readers(), names.size()); i++) {
+        for (int i = 1; i < Math.min(files.readParallelism(), names.size()); i++) {
             helpers.execute(() -> {
                 FileWindow own = new FileWindow();
                 while (scanAhead(own)) {}

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.storage;
 
+import dev.nightjar.common.fs.FileSystem;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.file.Path;

@@ -4,7 +4,9 @@
  */
 package dev.nightjar.core.storage;
 
-import dev.nightjar.core.storage.FileSystem.StoreFile;
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
@@ -43,7 +45,7 @@ final class SegmentWalk {
     static SegmentWalk walk(FileSystem files, Path directory, SegmentName name, long storeId) throws IOException {
         Path path = directory.resolve(name.toString());
         SegmentWalk walk = new SegmentWalk(name, path);
-        try (StoreFile file = files.open(path, false);
+        try (FileHandle file = files.open(path, OpenMode.READ_WRITE);
                 FileImage image = new FileImage()) {
             walk.read(image.read(file, path), storeId);
         }

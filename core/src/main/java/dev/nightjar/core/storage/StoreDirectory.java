@@ -4,6 +4,10 @@
  */
 package dev.nightjar.core.storage;
 
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -33,10 +37,10 @@ final class StoreDirectory implements AutoCloseable {
 
     private final FileSystem files;
     private final Path root;
-    private final FileSystem.Lock lock;
+    private final Closeable lock;
     private @Nullable Path data;
 
-    private StoreDirectory(FileSystem files, Path root, FileSystem.Lock lock) {
+    private StoreDirectory(FileSystem files, Path root, Closeable lock) {
         this.files = files;
         this.root = root;
         this.lock = lock;
@@ -127,7 +131,7 @@ final class StoreDirectory implements AutoCloseable {
             return true;
         }
         for (String name : names) {
-            try (FileSystem.StoreFile file = files.open(directory.resolve(name), false)) {
+            try (FileHandle file = files.open(directory.resolve(name), OpenMode.READ_WRITE)) {
                 if (file.size() > SegmentHeader.BYTES) {
                     return true;
                 }

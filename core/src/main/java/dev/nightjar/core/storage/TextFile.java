@@ -4,7 +4,9 @@
  */
 package dev.nightjar.core.storage;
 
-import dev.nightjar.core.storage.FileSystem.StoreFile;
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
 import java.io.IOException;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
@@ -48,8 +50,8 @@ final class TextFile {
         if (files.exists(temporary)) {
             files.delete(temporary);
         }
-        try (StoreFile file = files.open(temporary, true)) {
-            Segment.writeFully(file, ByteBuffer.wrap(text.toString().getBytes(StandardCharsets.UTF_8)), 0);
+        try (FileHandle file = files.open(temporary, OpenMode.CREATE_NEW)) {
+            file.writeFully(ByteBuffer.wrap(text.toString().getBytes(StandardCharsets.UTF_8)), 0);
             file.sync();
         }
         files.rename(temporary, path);
@@ -84,7 +86,7 @@ final class TextFile {
     }
 
     private static String text(FileSystem files, Path path) throws IOException {
-        try (StoreFile file = files.open(path, false);
+        try (FileHandle file = files.open(path, OpenMode.READ_WRITE);
                 FileImage image = new FileImage()) {
             long size = file.size();
             if (size == 0 || size > MAX_BYTES) {

@@ -5,6 +5,7 @@
 package dev.nightjar.core.apply;
 
 import com.google.protobuf.MessageLite;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.apply.Applier.ApplyObserver;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
@@ -16,7 +17,6 @@ import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
-import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.SegmentLog;
 import dev.nightjar.core.watch.WatchLimits;
 import dev.nightjar.core.watch.WatchObserver;

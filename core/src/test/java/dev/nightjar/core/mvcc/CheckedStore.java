@@ -15,11 +15,11 @@ import static dev.nightjar.core.mvcc.StoreSteps.putMany;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.mvcc.offline.StoreCheck;
 import dev.nightjar.core.mvcc.offline.StoreFigures;
 import dev.nightjar.core.storage.CheckResult;
 import dev.nightjar.core.storage.CorruptStoreException;
-import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.Finding;
 import dev.nightjar.core.storage.HostileFileSystem;
 import java.io.IOException;

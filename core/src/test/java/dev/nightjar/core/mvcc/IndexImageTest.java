@@ -16,6 +16,7 @@ import static dev.nightjar.core.mvcc.StoreSteps.putMany;
 import static dev.nightjar.core.mvcc.StoreSteps.range;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.common.fs.OpenMode;
 import dev.nightjar.core.storage.HostileFileSystem;
 import dev.nightjar.core.storage.ImageReader;
 import dev.nightjar.core.storage.ImageWriter;
@@ -159,7 +160,7 @@ class IndexImageTest {
             put(store, "000004", "mine!!"); // as long, so that the frames end where those of the copy do
             state = range(store, all());
         }
-        files.open(IMAGE, true).write(ByteBuffer.wrap(copy.content(IMAGE)), 0);
+        files.open(IMAGE, OpenMode.CREATE_NEW).write(ByteBuffer.wrap(copy.content(IMAGE)), 0);
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             assertThat(range(store, all())).isEqualTo(state).contains("000003=common", "000004=mine!!");
         }

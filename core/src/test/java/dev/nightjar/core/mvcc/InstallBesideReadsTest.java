@@ -10,7 +10,7 @@ import static dev.nightjar.core.mvcc.StoreSteps.put;
 import static dev.nightjar.core.mvcc.StoreSteps.putMany;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.storage.FileSystem;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.storage.SegmentLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -15,11 +15,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.mvcc.Change.RetainedChanges;
 import dev.nightjar.core.mvcc.offline.StoreCheck;
 import dev.nightjar.core.mvcc.offline.StoreFigures;
 import dev.nightjar.core.storage.Checkpoints;
-import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.SegmentLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;

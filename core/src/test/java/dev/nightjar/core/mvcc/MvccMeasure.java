@@ -6,7 +6,7 @@ package dev.nightjar.core.mvcc;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.nightjar.core.storage.FileSystem;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.storage.SegmentLog;
 import java.io.IOException;
 import java.io.PrintStream;

@@ -10,7 +10,8 @@ import static dev.nightjar.core.mvcc.StoreSteps.delete;
 import static dev.nightjar.core.mvcc.StoreSteps.put;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import dev.nightjar.core.storage.FileSystem;
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.OpenMode;
 import dev.nightjar.core.storage.HostileFileSystem;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -83,7 +84,7 @@ enum SampleStore {
     private static void restore(HostileFileSystem files, Path path, byte[] gzipped) throws IOException {
         files.createDirectories(Objects.requireNonNull(path.getParent()));
         try (InputStream content = new GZIPInputStream(new ByteArrayInputStream(gzipped));
-                FileSystem.StoreFile file = files.open(path, true)) {
+                FileHandle file = files.open(path, OpenMode.CREATE_NEW)) {
             file.write(ByteBuffer.wrap(content.readAllBytes()), 0);
             file.sync();
         }

@@ -10,6 +10,8 @@ import static dev.nightjar.core.storage.LogSteps.info;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.OpenMode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -99,7 +101,7 @@ class CheckpointTest {
             assertRestoreFails(flipped, copy);
         }
         HostileFileSystem longer = files.copy();
-        try (FileSystem.StoreFile file = longer.open(segment, false)) {
+        try (FileHandle file = longer.open(segment, OpenMode.READ_WRITE)) {
             var _ = file.write(ByteBuffer.wrap(new byte[] {1}), length);
         }
         assertRestoreFails(longer, copy);

@@ -4,6 +4,10 @@
  */
 package dev.nightjar.core.storage;
 
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
+import java.io.Closeable;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -56,7 +60,7 @@ public final class HostileFileSystem implements FileSystem {
     }
 
     @Override
-    public synchronized boolean makeRoom(IOException failure) {
+    public synchronized boolean reclaimSpace(IOException failure) {
         if (reliefs == 0) {
             return false;
         }
@@ -203,10 +207,10 @@ public final class HostileFileSystem implements FileSystem {
     }
 
     @Override
-    public synchronized StoreFile open(Path path, boolean create) throws IOException {
+    public synchronized FileHandle open(Path path, OpenMode mode) throws IOException {
         Inode inode = names.get(path);
-        if (create) {
-            if (inode != null) {
+        if (mode.creates()) {
+            if (inode != null && mode == OpenMode.CREATE_NEW) {
                 throw new FileAlreadyExistsException(path.toString());
             }
             change();
@@ -258,7 +262,7 @@ public final class HostileFileSystem implements FileSystem {
     }
 
     @Override
-    public synchronized Lock lock(Path path) throws IOException {
+    public synchronized Closeable lock(Path path) throws IOException {
         if (!locked.add(path)) {
             throw new IOException(path + " is locked: another process uses this directory");
         }
@@ -271,7 +275,7 @@ public final class HostileFileSystem implements FileSystem {
 
     // ---- files
 
-    private final class OpenFile implements StoreFile {
+    private final class OpenFile implements FileHandle {
         private final Inode inode;
         private boolean open = true;
 

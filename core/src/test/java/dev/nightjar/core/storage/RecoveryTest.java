@@ -10,11 +10,10 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.OpenMode;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.List;
@@ -47,7 +46,7 @@ class RecoveryTest {
             assertCutBefore4(torn);
             HostileFileSystem zeroed = files.copy();
             zeroed.truncate(segment, cut);
-            try (FileSystem.StoreFile file = zeroed.open(segment, false)) {
+            try (FileHandle file = zeroed.open(segment, OpenMode.READ_WRITE)) {
                 file.setSize(TORN_SEGMENT_BYTES);
             }
             assertCutBefore4(zeroed);
@@ -76,7 +75,7 @@ class RecoveryTest {
         append(log, 2, "a", "one");
         Path segment = DATA.resolve(files.list(DATA).getFirst());
         HostileFileSystem killed = files.copy();
-        try (FileSystem.StoreFile file = killed.open(segment, false)) {
+        try (FileHandle file = killed.open(segment, OpenMode.READ_WRITE)) {
             file.setSize(8 << 20);
         }
         try (SegmentLog restarted = open(killed, 1 << 20)) {
@@ -118,18 +117,6 @@ class RecoveryTest {
             assertThat(files.content(segment)).hasSize((int) segmentBytes);
         }
         assertThat(files.content(DATA.resolve(files.list(DATA).getFirst()))).hasSizeLessThan(Segment.ROOM_BYTES + 1000);
-    }
-
-    @Test
-    void failureOfTheMachinesFileSystemNamesTheFile() throws IOException {
-        Path full = Path.of("/dev/full");
-        assumeTrue(Files.exists(full));
-        try (FileSystem.StoreFile file = FileSystem.real().open(full, false)) {
-            assertThatThrownBy(() -> file.write(ByteBuffer.allocate(1), 0))
-                    .isInstanceOf(IOException.class)
-                    .hasMessageContaining("/dev/full")
-                    .hasMessageContaining("No space left on device");
-        }
     }
 
     @Test

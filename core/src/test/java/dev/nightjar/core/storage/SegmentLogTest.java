@@ -13,6 +13,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OpenMode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -203,7 +206,7 @@ class SegmentLogTest {
         HostileFileSystem newerStore = files.copy();
         newerStore.lose(STORE.resolve("format"));
         String text = "nightjar store\nformat 2\ndata data-00000001\n";
-        try (FileSystem.StoreFile file = newerStore.open(STORE.resolve("format"), true)) {
+        try (FileHandle file = newerStore.open(STORE.resolve("format"), OpenMode.CREATE_NEW)) {
             CRC32C crc = new CRC32C();
             crc.update(text.getBytes(UTF_8));
             String all = text + "crc32c " + HexFormat.of().toHexDigits((int) crc.getValue()) + "\n";

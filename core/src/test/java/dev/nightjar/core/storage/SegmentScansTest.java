@@ -9,11 +9,13 @@ import static dev.nightjar.core.storage.LogSteps.append;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.ForwardingFileSystem;
+import dev.nightjar.common.fs.OpenMode;
 import java.io.IOException;
-import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -81,7 +83,7 @@ class SegmentScansTest {
     void aFileThatCannotBeReadIsReportedAndEveryOtherClosed() throws IOException {
         many.unreadable = one.list(DATA).get(3);
         IOException failure = catchThrowableOfType(IOException.class, () -> open(many));
-        assertThat(failure).hasMessageContaining("this disk cannot");
+        assertThat(failure).hasMessageContaining("injected read error");
         assertThat(many.open).hasValue(0);
     }
 
@@ -89,118 +91,39 @@ class SegmentScansTest {
         return SegmentLog.open(new SegmentLog.Options(files, STORE, SEGMENT_BYTES, 7, helpers));
     }
 
-    /** Lets several threads read, one after the other, and counts the files that are open. */
-    private static final class ManyReaders implements FileSystem {
-
-        private final FileSystem files;
+    /** Allows parallel scans, counts open files, and can make one file unreadable. */
+    private static final class ManyReaders extends ForwardingFileSystem {
         final AtomicInteger open = new AtomicInteger();
         volatile String unreadable = "";
 
-        ManyReaders(FileSystem files) {
-            this.files = files;
+        ManyReaders(FileSystem delegate) {
+            super(delegate);
         }
 
         @Override
-        public int readers() {
+        public int readParallelism() {
             return 3;
         }
 
         @Override
-        public synchronized StoreFile open(Path path, boolean create) throws IOException {
-            StoreFile file = files.open(path, create);
+        public FileHandle open(Path path, OpenMode mode) throws IOException {
+            FileHandle handle = delegate.open(path, mode);
             open.incrementAndGet();
-            return new Counted(file, path.endsWith(unreadable));
-        }
-
-        @Override
-        public void createDirectories(Path directory) throws IOException {
-            files.createDirectories(directory);
-        }
-
-        @Override
-        public boolean exists(Path path) throws IOException {
-            return files.exists(path);
-        }
-
-        @Override
-        public List<String> list(Path directory) throws IOException {
-            return new ArrayList<>(files.list(directory));
-        }
-
-        @Override
-        public void delete(Path path) throws IOException {
-            files.delete(path);
-        }
-
-        @Override
-        public void rename(Path source, Path target) throws IOException {
-            files.rename(source, target);
-        }
-
-        @Override
-        public void link(Path link, Path existing) throws IOException {
-            files.link(link, existing);
-        }
-
-        @Override
-        public void syncDirectory(Path directory) throws IOException {
-            files.syncDirectory(directory);
-        }
-
-        @Override
-        public Lock lock(Path path) throws IOException {
-            return files.lock(path);
-        }
-
-        private final class Counted implements StoreFile {
-            private final StoreFile file;
-            private final boolean unreadable;
-
-            Counted(StoreFile file, boolean unreadable) {
-                this.file = file;
-                this.unreadable = unreadable;
-            }
-
-            @Override
-            public int write(ByteBuffer source, long position) throws IOException {
-                return file.write(source, position);
-            }
-
-            @Override
-            public int read(ByteBuffer target, long position) throws IOException {
-                if (unreadable) {
-                    throw new IOException("this disk cannot");
+            return new ForwardingFile(path, handle) {
+                @Override
+                public int read(ByteBuffer target, long position) throws IOException {
+                    if (path.endsWith(unreadable)) {
+                        throw new IOException("injected read error");
+                    }
+                    return super.read(target, position);
                 }
-                synchronized (ManyReaders.this) {
-                    return file.read(target, position);
+
+                @Override
+                public void close() throws IOException {
+                    open.decrementAndGet();
+                    super.close();
                 }
-            }
-
-            @Override
-            public long size() throws IOException {
-                return file.size();
-            }
-
-            @Override
-            public void setSize(long bytes) throws IOException {
-                file.setSize(bytes);
-            }
-
-            @Override
-            public void sync() throws IOException {
-                file.sync();
-            }
-
-            @Override
-            public java.lang.foreign.MemorySegment map(long bytes, Arena arena) throws IOException {
-                return file.map(bytes, arena);
-            }
-
-            @Override
-            public void close() throws IOException {
-                open.decrementAndGet();
-                file.close();
-            }
+            };
         }
     }
 }

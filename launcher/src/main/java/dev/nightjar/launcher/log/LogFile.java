@@ -4,7 +4,7 @@
  */
 package dev.nightjar.launcher.log;
 
-import dev.nightjar.core.storage.OwnerOnlyFiles;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import java.io.FileOutputStream;
 import java.io.FilterOutputStream;
 import java.io.IOException;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.launcher.log;
 
-import dev.nightjar.core.storage.OwnerOnlyFiles;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.server.config.ServerConfig;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server.http;
 
-import dev.nightjar.core.storage.OwnerOnlyFiles;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

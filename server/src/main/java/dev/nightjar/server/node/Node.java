@@ -5,13 +5,13 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.jraft.LogLoader;
-import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Applier.ApplyObserver;
 import dev.nightjar.core.apply.CommandType;
@@ -98,7 +98,7 @@ public final class Node implements AutoCloseable {
                     settings,
                     disk,
                     (directory, reserve) -> LogLoader.start(
-                            consensusConfig(settings, directory, path -> disk.log(path, reserve::makeRoom), observers)),
+                            consensusConfig(settings, directory, disk.log(reserve::makeRoom), observers)),
                     threads.maintenance());
             NodeParts parts = new NodeParts(settings, files, threads, network, observers);
             node = new Node(parts);
@@ -124,7 +124,7 @@ public final class Node implements AutoCloseable {
     }
 
     private static ConsensusConfig consensusConfig(
-            NodeSettings settings, DataDirectory directory, LogFiles.Disk disk, NodeObservers observers) {
+            NodeSettings settings, DataDirectory directory, FileSystem disk, NodeObservers observers) {
         return new ConsensusConfig(
                 directory.identity().memberId(),
                 settings.voters(),

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.StateMachine;
@@ -12,7 +13,6 @@ import dev.nightjar.core.apply.Applier;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.Checkpoints;
-import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.RecordStore.PendingCheckpoint;
 import dev.nightjar.server.node.datadir.PeerHello;

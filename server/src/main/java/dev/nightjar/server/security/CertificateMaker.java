@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server.security;
 
-import dev.nightjar.core.storage.OwnerOnlyFiles;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.net.InetAddress;

@@ -5,7 +5,6 @@
 package dev.nightjar.verify.layering;
 
 import static com.tngtech.archunit.base.DescribedPredicate.describe;
-import static com.tngtech.archunit.base.DescribedPredicate.not;
 import static com.tngtech.archunit.core.domain.JavaCall.Predicates.target;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.equivalentTo;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
@@ -22,7 +21,6 @@ import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.library.dependencies.SlicesRuleDefinition;
-import dev.nightjar.core.storage.OwnerOnlyFiles;
 import java.nio.file.Files;
 import java.util.Arrays;
 import java.util.List;
@@ -171,8 +169,7 @@ class LayeringTest {
                 .resideInAPackage("dev.nightjar.server.security..")
                 .should()
                 .dependOnClassesThat(resideInAPackage("dev.nightjar.core..")
-                        .and(resideOutsideOfPackages("dev.nightjar.core", "dev.nightjar.core.auth"))
-                        .and(not(equivalentTo(OwnerOnlyFiles.class))))
+                        .and(resideOutsideOfPackages("dev.nightjar.core", "dev.nightjar.core.auth")))
                 .check(ALL);
     }
 

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.core.mvcc.offline;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.storage.CheckResult;
 import dev.nightjar.core.storage.CorruptStoreException;
-import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.Finding;
 import dev.nightjar.core.storage.ImageReader;
 import dev.nightjar.core.storage.LogCheck;

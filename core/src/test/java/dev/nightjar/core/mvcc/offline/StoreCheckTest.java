@@ -19,9 +19,10 @@ import static dev.nightjar.core.mvcc.StoreSteps.log;
 import static dev.nightjar.core.mvcc.StoreSteps.put;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.OpenMode;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.CheckResult;
-import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.Finding;
 import dev.nightjar.core.storage.HostileFileSystem;
 import dev.nightjar.core.storage.StoreFailedException;
@@ -202,7 +203,7 @@ class StoreCheckTest {
         createStore(files);
         files.createDirectories(STORE.resolve("data-00000002"));
         for (Path path : List.of(DATA.resolve("index.tmp"), STORE.resolve("data-00000002/x"))) {
-            try (FileSystem.StoreFile file = files.open(path, true)) {
+            try (FileHandle file = files.open(path, OpenMode.CREATE_NEW)) {
                 file.write(ByteBuffer.allocate(1), 0);
             }
         }

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.server.node.datadir;
 
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.core.storage.OwnerOnlyFiles;
 import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;

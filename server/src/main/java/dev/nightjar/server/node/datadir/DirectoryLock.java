@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server.node.datadir;
 
-import dev.nightjar.core.storage.OwnerOnlyFiles;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.channels.FileChannel;

@@ -4,10 +4,7 @@
  */
 package dev.nightjar.server.node.datadir;
 
-import dev.nightjar.consensus.log.DiskFiles;
-import dev.nightjar.consensus.log.LogFiles;
-import dev.nightjar.core.storage.FileSystem;
-import java.io.File;
+import dev.nightjar.common.fs.FileSystem;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.function.Predicate;
@@ -16,24 +13,18 @@ import java.util.function.Predicate;
 public interface MemberDisk {
     MemberDisk REAL = new MemberDisk() {};
 
-    /**
-     * A directory of the consensus log.
-     *
-     * @param room is asked when a write failed that must not fail, and tells whether to try again
-     */
-    default LogFiles log(Path directory, Predicate<IOException> room) throws IOException {
-        return DiskFiles.at(directory, room);
+    /** Returns the file system of the Raft log; see {@link FileSystem#reclaimSpace} for the argument. */
+    default FileSystem log(Predicate<IOException> spaceReclaimer) {
+        return FileSystem.real(spaceReclaimer);
     }
 
-    /** What the store is on; {@code room} as above. */
-    default FileSystem store(Predicate<IOException> room) {
-        return FileSystem.real(room);
+    /** Returns the file system of the store. */
+    default FileSystem store(Predicate<IOException> spaceReclaimer) {
+        return FileSystem.real(spaceReclaimer);
     }
 
-    /** Bytes that this process may still write, much if that is not known. */
+    /** See {@link FileSystem#usableBytes}. */
     default long usableBytes(Path directory) {
-        File file = directory.toFile();
-        // File systems that do not tell say that all is 0.
-        return file.getTotalSpace() == 0 ? Long.MAX_VALUE : file.getUsableSpace();
+        return log(_ -> false).usableBytes(directory);
     }
 }

@@ -5,10 +5,11 @@
 package dev.nightjar.server.node.datadir;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.jraft.RaftFiles;
-import dev.nightjar.consensus.log.DiskFiles;
 import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.CommandType;
@@ -20,8 +21,6 @@ import dev.nightjar.core.backup.RestoredState;
 import dev.nightjar.core.backup.StoreRestore;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.storage.FileSystem;
-import dev.nightjar.core.storage.OwnerOnlyFiles;
 import dev.nightjar.core.storage.SegmentLog;
 import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
 import java.io.IOException;
@@ -138,7 +137,7 @@ public final class MemberInitializer {
             try (Ownership ownership = Ownership.acquire(root, logDirectory, identity)) {
                 ownsLog = true;
                 restored = writeInitialState(ownership, backup, revisionBump);
-                PeerLedger.createRestored(DiskFiles.at(root));
+                PeerLedger.createRestored(FileSystem.real(), root);
             }
             DataDirectory.writeFormat(root, identity);
             needsCleanup = false;
@@ -168,7 +167,7 @@ public final class MemberInitializer {
     /** Writes the store, the log and a Raft snapshot. Their content is the same on all initial members. */
     private Restored writeInitialState(Ownership ownership, @Nullable StoreRestore backup, long revisionBump)
             throws IOException {
-        ownership.record(DiskFiles::at);
+        ownership.record(FileSystem.real());
         try (ExecutorService syncExecutor = Executors.newSingleThreadExecutor(
                 Thread.ofPlatform().daemon().name("nightjar-restore").factory())) {
             SegmentLog.Options options = new SegmentLog.Options(

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.datadir;
 
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.MemberId;
@@ -17,7 +18,6 @@ import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.SegmentLog;
 import dev.nightjar.server.node.NodeSettings;
 import java.io.IOException;
@@ -168,9 +168,10 @@ public final class NodeFiles implements AutoCloseable {
             throws UnusableFilesException {
         try {
             requireLogUpToStore();
-            directory.ownership().record(path -> disk.log(path, reserve::makeRoom));
+            directory.ownership().record(disk.log(reserve::makeRoom));
             ledger = PeerLedger.open(
-                    disk.log(directory.root(), _ -> false),
+                    disk.log(_ -> false),
+                    directory.root(),
                     directory.ownership().incarnation(),
                     hasEntries());
             Consensus consensus = JraftConsensus.start(log, stateMachine, transport);

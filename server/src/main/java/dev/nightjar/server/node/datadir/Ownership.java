@@ -4,9 +4,9 @@
  */
 package dev.nightjar.server.node.datadir;
 
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.consensus.log.DiskFiles;
-import dev.nightjar.consensus.log.LogFiles;
 import dev.nightjar.consensus.log.SegmentedLog;
 import dev.nightjar.consensus.log.StateFile;
 import java.io.Closeable;
@@ -95,7 +95,7 @@ public final class Ownership implements Closeable {
     }
 
     private static DirectoryLock lock(Path wal) throws IOException, UnusableFilesException {
-        var _ = DiskFiles.at(wal); // creates the directory durably
+        FileSystem.real().createDirectoriesDurably(wal);
         return DirectoryLock.acquire(wal, "log", ". Each server needs a --wal-dir of its own");
     }
 
@@ -137,7 +137,7 @@ public final class Ownership implements Closeable {
     }
 
     /** Writes the owner files that are missing or outdated. Call it after all checks, before the log is changed. */
-    void record(LogFiles.Disk disk) throws IOException {
+    void record(FileSystem disk) throws IOException {
         owner.withLocation(root).write(disk, wal);
         owner.write(disk, root.resolve(DataDirectory.STORE));
         owner.write(disk, root.resolve(DataDirectory.SNAP));
@@ -182,7 +182,8 @@ public final class Ownership implements Closeable {
             if (!Files.exists(directory.resolve(NAME))) {
                 return null;
             }
-            byte[] content = new StateFile(SegmentedLog.readOnly(directory, _ -> {}), NAME, false).read();
+            byte[] content =
+                    new StateFile(new ReadOnlyFileSystem(FileSystem.real()), directory.resolve(NAME), false).read();
             if (content == null || content.length < FIXED_BYTES) {
                 throw new IOException(directory.resolve(NAME) + " is too short");
             }
@@ -194,13 +195,14 @@ public final class Ownership implements Closeable {
         }
 
         /** Writes the file durably, unless it has this content already. */
-        void write(LogFiles.Disk disk, Path directory) throws IOException {
+        void write(FileSystem disk, Path directory) throws IOException {
             OwnerFile existing = read(directory);
             if (existing != null && isSameOwner(existing) && location.equals(existing.location)) {
                 return;
             }
             byte[] path = location.getBytes(StandardCharsets.UTF_8);
-            new StateFile(disk.open(directory), NAME, true)
+            disk.createDirectoriesDurably(directory);
+            new StateFile(disk, directory.resolve(NAME), true)
                     .write(ByteBuffer.allocate(FIXED_BYTES + path.length)
                             .putLong(identity.clusterId())
                             .putLong(identity.memberId().value())

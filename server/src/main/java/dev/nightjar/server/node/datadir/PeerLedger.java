@@ -5,12 +5,13 @@
 package dev.nightjar.server.node.datadir;
 
 import dev.nightjar.common.ThreadTracker;
-import dev.nightjar.consensus.log.LogFiles;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.log.StateFile;
 import dev.nightjar.server.node.datadir.PeerHello.Run;
 import dev.nightjar.server.node.datadir.PeerHello.TermStart;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -54,14 +55,14 @@ public final class PeerLedger implements AutoCloseable {
     private boolean joined;
     private boolean restored;
 
-    private PeerLedger(LogFiles directory, long incarnation) {
-        this.file = new StateFile(directory, NAME, true);
+    private PeerLedger(FileSystem files, Path directory, long incarnation) {
+        this.file = new StateFile(files, directory.resolve(NAME), true);
         this.incarnation = incarnation;
     }
 
     /** Creates the ledger of a member that is restored from a snapshot. */
-    public static void createRestored(LogFiles directory) throws IOException {
-        PeerLedger ledger = new PeerLedger(directory, 0);
+    public static void createRestored(FileSystem files, Path directory) throws IOException {
+        PeerLedger ledger = new PeerLedger(files, directory, 0);
         ledger.restored = true;
         ledger.file.write(ledger.encode());
     }
@@ -71,8 +72,9 @@ public final class PeerLedger implements AutoCloseable {
      *
      * @param hasEntries whether the log has entries; without a ledger, an earlier version has then joined the cluster
      */
-    public static PeerLedger open(LogFiles directory, long incarnation, boolean hasEntries) throws IOException {
-        PeerLedger ledger = new PeerLedger(directory, incarnation);
+    public static PeerLedger open(FileSystem files, Path directory, long incarnation, boolean hasEntries)
+            throws IOException {
+        PeerLedger ledger = new PeerLedger(files, directory, incarnation);
         byte[] content = ledger.file.read();
         if (content != null) {
             ledger.decode(ByteBuffer.wrap(content));

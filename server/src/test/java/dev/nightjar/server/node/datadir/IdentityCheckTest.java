@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.consensus.log.DiskFiles;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.TestStore;
@@ -70,7 +70,8 @@ final class IdentityCheckTest {
 
     /** Starts a member on the data directory of that name. */
     private Peer start(MemberId id, String name, boolean upgraded) throws IOException {
-        PeerLedger ledger = PeerLedger.open(DiskFiles.at(directory.resolve(name)), name.hashCode(), upgraded);
+        PeerLedger ledger = PeerLedger.open(
+                FileSystem.real(), Files.createDirectories(directory.resolve(name)), name.hashCode(), upgraded);
         ledgers.add(ledger);
         CompletableFuture<Throwable> stopped = new CompletableFuture<>();
         return new Peer(id, new IdentityCheck(id, ledger, registry, () -> leaders.get(id), stopped::complete), stopped);
@@ -81,7 +82,7 @@ final class IdentityCheckTest {
     }
 
     private Peer restore(MemberId id, String name) throws IOException {
-        PeerLedger.createRestored(DiskFiles.at(directory.resolve(name)));
+        PeerLedger.createRestored(FileSystem.real(), Files.createDirectories(directory.resolve(name)));
         return start(id, name);
     }
 

@@ -7,9 +7,9 @@ package dev.nightjar.server.node.maintenance;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.common.Throttle;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.WriteTxn;
-import dev.nightjar.core.storage.FileSystem;
 import dev.nightjar.core.storage.SegmentLog;
 import dev.nightjar.server.TestStore;
 import dev.nightjar.server.node.maintenance.StoreMaintenance.PhysicalCompaction;

@@ -1,0 +1,108 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.common.fs;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Predicate;
+
+/**
+ * The file operations that the Raft log and the store need. Thread-safe.
+ *
+ * <p>Creating, renaming, linking or deleting a file is durable only after {@link #syncDirectory}.
+ */
+public interface FileSystem {
+    /** Returns the operating system's file system. */
+    static FileSystem real() {
+        return real(failure -> false);
+    }
+
+    /** Returns the operating system's file system, with {@code spaceReclaimer} implementing {@link #reclaimSpace}. */
+    static FileSystem real(Predicate<IOException> spaceReclaimer) {
+        return new RealFileSystem(spaceReclaimer);
+    }
+
+    /** Opens or creates a file. New files are accessible to their owner only. */
+    FileHandle open(Path path, OpenMode mode) throws IOException;
+
+    boolean exists(Path path) throws IOException;
+
+    /** Returns the sorted names of a directory's entries. */
+    List<String> list(Path directory) throws IOException;
+
+    /** Creates a directory and its missing parents. */
+    void createDirectories(Path directory) throws IOException;
+
+    /** Creates a directory if it is missing, and then fsyncs its parent. */
+    default void createDirectoriesDurably(Path directory) throws IOException {
+        boolean existed = exists(directory);
+        createDirectories(directory);
+        Path parent = directory.toAbsolutePath().getParent();
+        if (!existed && parent != null) {
+            syncDirectory(parent);
+        }
+    }
+
+    /** Deletes an existing file or empty directory. */
+    void delete(Path path) throws IOException;
+
+    default void deleteIfExists(Path path) throws IOException {
+        if (exists(path)) {
+            delete(path);
+        }
+    }
+
+    /** Renames a file atomically, replacing the target. */
+    void rename(Path source, Path target) throws IOException;
+
+    /** Creates a hard link. */
+    void link(Path link, Path existing) throws IOException;
+
+    /** Makes a directory's entries durable. */
+    void syncDirectory(Path directory) throws IOException;
+
+    /**
+     * Locks a file exclusively, creating it if needed. Closing the result releases the lock.
+     *
+     * @throws IOException if this or another process holds the lock
+     */
+    Closeable lock(Path path) throws IOException;
+
+    /** Returns the free space available to this process, or {@link Long#MAX_VALUE} if it is unknown. */
+    default long usableBytes(Path directory) {
+        return Long.MAX_VALUE;
+    }
+
+    /**
+     * Tries to free disk space after the failure of a write that cannot be skipped. May block.
+     *
+     * @return true if the disk was full and the write should be retried
+     */
+    default boolean reclaimSpace(IOException failure) {
+        return false;
+    }
+
+    /** Writes all remaining bytes, resuming after a failure for as long as {@link #reclaimSpace} succeeds. */
+    default void writeWithRetry(FileHandle file, ByteBuffer source, long position) throws IOException {
+        int start = source.position();
+        while (source.hasRemaining()) {
+            try {
+                file.writeFully(source, position + source.position() - start);
+            } catch (IOException e) {
+                if (!reclaimSpace(e)) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    /** Returns how many threads can usefully do large sequential reads at once; at least 1. */
+    default int readParallelism() {
+        return 1;
+    }
+}
