@@ -38,9 +38,6 @@ public final class Main {
     private static final int FAILED = 1;
     private static final int MALFORMED = 2;
 
-    /** After a start the first requests come first: to prepare a call to the system takes some 40 ms. */
-    private static final int SLICES_SECONDS = 1;
-
     /** How often to look how many file descriptors are open, which takes longer the more there are. */
     private static final int DESCRIPTORS_SECONDS = 30;
 
@@ -68,9 +65,6 @@ public final class Main {
             System.exit(code);
         }
         CountDownLatch never = new CountDownLatch(1);
-        if (!never.await(SLICES_SECONDS, TimeUnit.SECONDS)) {
-            SchedulerSlices.arrangeIfAllowed();
-        }
         ProcessLimits limits = new ProcessLimits();
         while (!never.await(DESCRIPTORS_SECONDS, TimeUnit.SECONDS)) {
             limits.watch();
