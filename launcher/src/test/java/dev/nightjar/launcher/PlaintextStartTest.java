@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** What a start without TLS leaves aside, as each class makes it slower. */
 final class PlaintextStartTest {
     private static final Pattern OF_TLS = Pattern.compile(
-            "io\\.netty\\.(?:handler\\.ssl|internal\\.tcnative)|sun\\.security\\.ssl|server\\.security\\.(?:Tls|Certificate)");
+            "io\\.netty\\.(?:handler\\.ssl|internal\\.tcnative)|sun\\.security\\.ssl|server\\.security\\.tls");
 
     @TempDir
     Path directory;

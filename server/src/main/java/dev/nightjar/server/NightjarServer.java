@@ -28,7 +28,7 @@ import dev.nightjar.server.node.datadir.UnusableFilesException;
 import dev.nightjar.server.peer.PeerConnections;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.rpc.HeaderWriter;
-import dev.nightjar.server.security.Tokens;
+import dev.nightjar.server.security.token.Tokens;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RequestBudget;

@@ -11,7 +11,7 @@ import dev.nightjar.server.metrics.NetworkMetrics;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.peer.AddressBook;
 import dev.nightjar.server.peer.PeerConnections;
-import dev.nightjar.server.security.TlsEndpoint;
+import dev.nightjar.server.security.tls.TlsEndpoint;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.server.WireServer;

@@ -6,8 +6,8 @@ package dev.nightjar.server.rpc;
 
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.auth.Caller;
-import dev.nightjar.server.security.Credentials;
-import dev.nightjar.server.security.Tokens;
+import dev.nightjar.server.security.token.Credentials;
+import dev.nightjar.server.security.token.Tokens;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

@@ -1,0 +1,146 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.security.tls;
+
+import dev.nightjar.common.fs.OwnerOnlyFiles;
+import java.io.IOException;
+import java.math.BigInteger;
+import java.net.InetAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.security.GeneralSecurityException;
+import java.security.KeyPair;
+import java.security.KeyPairGenerator;
+import java.security.SecureRandom;
+import java.security.Signature;
+import java.security.spec.ECGenParameterSpec;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.ZonedDateTime;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.List;
+import javax.security.auth.x500.X500Principal;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes a certificate that nobody but itself has signed, for a port that was given none: it hides what is said, and
+ * proves nothing. Used by the thread that starts a server.
+ */
+public final class CertificateMaker {
+    private static final Logger LOG = LoggerFactory.getLogger(CertificateMaker.class);
+
+    private static final byte[] ECDSA_WITH_SHA256 = TlsDer.sequence(TlsDer.identifier("2a8648ce3d040302"));
+    private static final byte[] KEY_USAGE = TlsDer.identifier("551d0f");
+    private static final byte[] EXTENDED_KEY_USAGE = TlsDer.identifier("551d25");
+    private static final byte[] SERVER = TlsDer.identifier("2b06010505070301");
+    private static final byte[] ALTERNATIVE_NAMES = TlsDer.identifier("551d11");
+
+    /** For signatures alone: the last seven of eight bits are not used. */
+    private static final byte[] SIGNS = {7, (byte) 0x80};
+
+    /** The first year that the shorter form of times cannot tell. */
+    private static final int LONG_YEAR = 2050;
+
+    private static final DateTimeFormatter SHORT_TIME = DateTimeFormatter.ofPattern("yyMMddHHmmss'Z'");
+    private static final DateTimeFormatter LONG_TIME = DateTimeFormatter.ofPattern("yyyyMMddHHmmss'Z'");
+
+    private CertificateMaker() {}
+
+    /** Where a certificate and its key are. */
+    public record Pair(Path certificate, Path key) {}
+
+    /**
+     * Makes a certificate in a directory, unless there is one.
+     *
+     * @param hosts whom it is for, names and addresses
+     * @param now from when it is valid
+     * @param years for how long
+     */
+    public static Pair provide(Path directory, List<String> hosts, Instant now, int years) throws TlsFilesException {
+        Pair pair = new Pair(directory.resolve("cert.pem"), directory.resolve("key.pem"));
+        if (Files.exists(pair.certificate()) && Files.exists(pair.key())) {
+            return pair;
+        }
+        ZonedDateTime from = now.atZone(ZoneOffset.UTC);
+        ZonedDateTime until = from.plusDays(365L * years);
+        try {
+            KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
+            generator.initialize(new ECGenParameterSpec("secp256r1"));
+            KeyPair keys = generator.generateKeyPair();
+            OwnerOnlyFiles.createDirectories(directory);
+            write(pair.key(), TlsPem.encode("PRIVATE KEY", keys.getPrivate().getEncoded()));
+            write(pair.certificate(), TlsPem.encode("CERTIFICATE", certificate(keys, hosts, from, until)));
+        } catch (IOException | GeneralSecurityException e) {
+            throw new TlsFilesException("cannot make a certificate in " + directory + ": " + e, e);
+        }
+        LOG.atWarn()
+                .addKeyValue(
+                        "certificate-validity-bound-not-after",
+                        until.toInstant().toString())
+                .log("automatically generate certificates");
+        return pair;
+    }
+
+    private static void write(Path file, String text) throws IOException {
+        Path temporary = file.resolveSibling(file.getFileName() + ".tmp");
+        Files.deleteIfExists(temporary);
+        OwnerOnlyFiles.createFile(temporary);
+        Files.writeString(temporary, text, StandardCharsets.US_ASCII);
+        Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
+    }
+
+    private static byte[] certificate(KeyPair keys, List<String> hosts, ZonedDateTime from, ZonedDateTime until)
+            throws GeneralSecurityException {
+        byte[] self = new X500Principal("O=nightjar").getEncoded();
+        byte[] content = TlsDer.sequence(
+                TlsDer.value(TlsDer.PART, TlsDer.integer(BigInteger.TWO)), // version 3
+                TlsDer.integer(new BigInteger(127, new SecureRandom()).add(BigInteger.ONE)),
+                ECDSA_WITH_SHA256,
+                self,
+                TlsDer.sequence(time(from), time(until)),
+                self,
+                keys.getPublic().getEncoded(),
+                TlsDer.value(TlsDer.PART + 3, extensions(hosts)));
+        Signature signature = Signature.getInstance("SHA256withECDSA");
+        signature.initSign(keys.getPrivate());
+        signature.update(content);
+        return TlsDer.sequence(content, ECDSA_WITH_SHA256, bits(signature.sign()));
+    }
+
+    private static byte[] extensions(List<String> hosts) {
+        List<byte[]> names = new ArrayList<>();
+        for (String host : hosts) {
+            try {
+                names.add(
+                        TlsDer.value(GeneralName.IP, InetAddress.ofLiteral(host).getAddress()));
+            } catch (IllegalArgumentException e) {
+                names.add(TlsDer.value(GeneralName.DNS, host.getBytes(StandardCharsets.US_ASCII)));
+            }
+        }
+        return TlsDer.sequence(
+                extension(KEY_USAGE, TlsDer.value(TlsDer.BIT_STRING, SIGNS)),
+                extension(EXTENDED_KEY_USAGE, TlsDer.sequence(SERVER)),
+                extension(ALTERNATIVE_NAMES, TlsDer.sequence(names.toArray(byte[][]::new))));
+    }
+
+    private static byte[] extension(byte[] name, byte[] value) {
+        return TlsDer.sequence(name, TlsDer.value(TlsDer.OCTET_STRING, value));
+    }
+
+    private static byte[] bits(byte[] bytes) {
+        return TlsDer.value(TlsDer.BIT_STRING, new byte[] {0}, bytes);
+    }
+
+    private static byte[] time(ZonedDateTime time) {
+        boolean brief = time.getYear() < LONG_YEAR;
+        return TlsDer.value(
+                brief ? TlsDer.UTC_TIME : TlsDer.GENERALIZED_TIME,
+                (brief ? SHORT_TIME : LONG_TIME).format(time).getBytes(StandardCharsets.US_ASCII));
+    }
+}

@@ -1,0 +1,14 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+/**
+ * TLS for client and peer connections: loading and reloading PEM files, and verifying certificates by the rules of Go's
+ * {@code crypto/x509}.
+ *
+ * <p>Start with {@link dev.nightjar.server.security.tls.TlsEndpoint};
+ * {@link dev.nightjar.server.security.tls.CertificateCheck} decides which certificates are accepted. Private keys never
+ * appear in log lines, exceptions or {@code toString}.
+ */
+@org.jspecify.annotations.NullMarked
+package dev.nightjar.server.security.tls;

@@ -1,0 +1,117 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.security.token;
+
+import java.security.GeneralSecurityException;
+import java.security.Key;
+import java.security.MessageDigest;
+import java.security.PrivateKey;
+import java.security.PublicKey;
+import java.security.Signature;
+import java.security.SignatureException;
+import java.security.spec.MGF1ParameterSpec;
+import java.security.spec.PSSParameterSpec;
+import javax.crypto.Mac;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The ways to sign a token, with the JDK's means: the library for JWT wants another one for EdDSA, and refuses secrets
+ * that etcd takes. Stateless.
+ */
+enum JwtAlgorithm {
+    HS256(Family.SECRET, "HmacSHA256"),
+    HS384(Family.SECRET, "HmacSHA384"),
+    HS512(Family.SECRET, "HmacSHA512"),
+    RS256(Family.RSA, "SHA256withRSA"),
+    RS384(Family.RSA, "SHA384withRSA"),
+    RS512(Family.RSA, "SHA512withRSA"),
+    PS256(Family.RSA, "RSASSA-PSS", 256),
+    PS384(Family.RSA, "RSASSA-PSS", 384),
+    PS512(Family.RSA, "RSASSA-PSS", 512),
+    ES256(Family.P256, "SHA256withECDSAinP1363Format"),
+    ES384(Family.P384, "SHA384withECDSAinP1363Format"),
+    ES512(Family.P521, "SHA512withECDSAinP1363Format"),
+    EDDSA(Family.ED25519, "Ed25519");
+
+    /** What a key has to be. */
+    enum Family {
+        SECRET,
+        RSA,
+        P256,
+        P384,
+        P521,
+        ED25519
+    }
+
+    private final Family family;
+    private final String jdkName;
+    /** Length of the hash in a PSS signature, 0 for all others. */
+    private final int pssBits;
+
+    JwtAlgorithm(Family family, String jdkName) {
+        this(family, jdkName, 0);
+    }
+
+    JwtAlgorithm(Family family, String jdkName, int pssBits) {
+        this.family = family;
+        this.jdkName = jdkName;
+        this.pssBits = pssBits;
+    }
+
+    /** By the name in {@code --auth-token}, null if there is none. */
+    static @Nullable JwtAlgorithm of(String label) {
+        for (JwtAlgorithm algorithm : values()) {
+            if (algorithm.label().equals(label)) {
+                return algorithm;
+            }
+        }
+        return null;
+    }
+
+    /** The name in tokens and in {@code --auth-token}. */
+    String label() {
+        return this == EDDSA ? "EdDSA" : name();
+    }
+
+    Family family() {
+        return family;
+    }
+
+    byte[] sign(Key key, byte[] input) throws GeneralSecurityException {
+        if (family == Family.SECRET) {
+            Mac mac = Mac.getInstance(jdkName);
+            mac.init(key);
+            return mac.doFinal(input);
+        }
+        Signature signature = signature();
+        signature.initSign((PrivateKey) key);
+        signature.update(input);
+        return signature.sign();
+    }
+
+    boolean verify(Key key, byte[] input, byte[] signed) throws GeneralSecurityException {
+        if (family == Family.SECRET) {
+            return MessageDigest.isEqual(sign(key, input), signed);
+        }
+        Signature signature = signature();
+        signature.initVerify((PublicKey) key);
+        signature.update(input);
+        try {
+            return signature.verify(signed);
+        } catch (SignatureException e) {
+            return false; // not even of the right form
+        }
+    }
+
+    private Signature signature() throws GeneralSecurityException {
+        Signature signature = Signature.getInstance(jdkName);
+        if (pssBits != 0) {
+            String hash = "SHA-" + pssBits;
+            signature.setParameter(new PSSParameterSpec(
+                    hash, "MGF1", new MGF1ParameterSpec(hash), pssBits / Byte.SIZE, PSSParameterSpec.TRAILER_FIELD_BC));
+        }
+        return signature;
+    }
+}

@@ -1,0 +1,136 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.security.token;
+
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.auth.Caller;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Random words that each member remembers: {@code kXwQpOhzRtYbNmVa.1234}. Any thread; the map is the only state.
+ *
+ * <p>A token lives from its last use on, which only the member knows that saw it. It has no age in revisions: who shows
+ * it is taken for the user of now. A restart forgets all.
+ */
+final class SimpleTokens implements Tokens {
+    /**
+     * About 10 MB. Beyond it the one that was not used for longest ends, which a client makes up for by a new login.
+     */
+    static final int MOST_TOKENS = 50_000;
+
+    private static final Logger LOG = LoggerFactory.getLogger(SimpleTokens.class);
+    private static final String LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+    private static final int PREFIX_LETTERS = 16;
+
+    private final Supplier<SecureRandom> random;
+    private final LongSupplier nanoTime;
+    private final long ttlNanos;
+    private final Map<String, Login> logins = new ConcurrentHashMap<>();
+    private final AtomicBoolean warned = new AtomicBoolean();
+
+    private static final class Login {
+        private final String user;
+        private volatile long usedNanos;
+
+        private Login(String user, long usedNanos) {
+            this.user = user;
+            this.usedNanos = usedNanos;
+        }
+    }
+
+    SimpleTokens(Supplier<SecureRandom> random, LongSupplier nanoTime, Duration ttl) {
+        this.random = random;
+        this.nanoTime = nanoTime;
+        this.ttlNanos = ttl.toNanos();
+    }
+
+    @Override
+    public @Nullable ApiError refusal() {
+        return null;
+    }
+
+    @Override
+    public String newPrefix() {
+        // At the first login, because a server without authentication has no tokens to warn of.
+        if (!warned.getAndSet(true)) {
+            LOG.warn("simple token is not cryptographically signed");
+        }
+        SecureRandom chance = random.get();
+        StringBuilder prefix = new StringBuilder(PREFIX_LETTERS);
+        for (int i = 0; i < PREFIX_LETTERS; i++) {
+            prefix.append(LETTERS.charAt(chance.nextInt(LETTERS.length())));
+        }
+        return prefix.toString();
+    }
+
+    @Override
+    public String issue(String user, long authRevision, String logged) {
+        return logged;
+    }
+
+    @Override
+    public void loggedIn(String user, String token) {
+        if (logins.size() >= MOST_TOKENS) {
+            long now = nanoTime.getAsLong();
+            logins.entrySet().stream()
+                    .max(Comparator.comparingLong(entry -> now - entry.getValue().usedNanos))
+                    .ifPresent(oldest -> logins.remove(oldest.getKey()));
+        }
+        logins.put(token, new Login(user, nanoTime.getAsLong()));
+    }
+
+    @Override
+    public void loggedOut(String user) {
+        logins.values().removeIf(login -> login.user.equals(user));
+    }
+
+    @Override
+    public void allLoggedOut() {
+        logins.clear();
+    }
+
+    @Override
+    public @Nullable Caller caller(String token, long authRevision) {
+        Login login = logins.get(token);
+        long now = nanoTime.getAsLong();
+        if (login == null || now - login.usedNanos > ttlNanos) {
+            return null;
+        }
+        login.usedNanos = now;
+        return new Caller(login.user, authRevision);
+    }
+
+    @Override
+    public long loginIndex(String token) {
+        if (token.indexOf('.') != PREFIX_LETTERS) {
+            return 0;
+        }
+        try {
+            return Long.parseLong(token, PREFIX_LETTERS + 1, token.length(), 10);
+        } catch (NumberFormatException e) {
+            return 0;
+        }
+    }
+
+    int size() {
+        return logins.size();
+    }
+
+    @Override
+    public void maintain() {
+        long now = nanoTime.getAsLong();
+        logins.values().removeIf(login -> now - login.usedNanos > ttlNanos);
+    }
+}

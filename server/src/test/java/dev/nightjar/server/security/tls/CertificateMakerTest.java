@@ -1,0 +1,62 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.security.tls;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class CertificateMakerTest {
+    private static final Instant NOW = Instant.parse("2026-12-01T10:20:30Z");
+
+    @TempDir
+    Path directory;
+
+    private static X509Certificate read(CertificateMaker.Pair pair) throws Exception {
+        return TlsPem.certificates("cert", Files.readString(pair.certificate())).getFirst();
+    }
+
+    @Test
+    void it_is_for_the_hosts_asked_for_and_signed_by_itself() throws Exception {
+        Path fixtures = directory.resolve("fixtures", "client");
+        CertificateMaker.Pair pair =
+                CertificateMaker.provide(fixtures, List.of("localhost", "127.0.0.1", "::1"), NOW, 1);
+        X509Certificate made = read(pair);
+        made.verify(made.getPublicKey());
+        made.checkValidity(java.util.Date.from(NOW));
+        assertThat(made.getNotAfter().toInstant()).isEqualTo(NOW.plus(Duration.ofDays(365)));
+        assertThat(made.getVersion()).isEqualTo(3);
+        assertThat(made.getExtendedKeyUsage()).containsExactly("1.3.6.1.5.5.7.3.1");
+        assertThat(made.getKeyUsage()).startsWith(true, false, false);
+        for (String host : List.of("localhost", "127.0.0.1", "::1")) {
+            assertThat(CertificateNames.isValidFor(made, host)).as(host).isTrue();
+        }
+        assertThat(TlsPem.belongTogether(TlsPem.privateKey("key", Files.readString(pair.key())), made))
+                .isTrue();
+        assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(pair.key())))
+                .isEqualTo("rw-------");
+    }
+
+    @Test
+    void one_that_is_there_stays() throws Exception {
+        X509Certificate first = read(CertificateMaker.provide(directory, List.of("localhost"), NOW, 1));
+        assertThat(read(CertificateMaker.provide(directory, List.of("other"), NOW, 1)))
+                .isEqualTo(first);
+    }
+
+    @Test
+    void it_may_be_valid_for_very_long() throws Exception {
+        X509Certificate made = read(CertificateMaker.provide(directory, List.of("localhost"), NOW, 292));
+        assertThat(made.getNotAfter().toInstant()).isEqualTo(NOW.plus(Duration.ofDays(292 * 365)));
+    }
+}

@@ -1,0 +1,74 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.security.tls;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.netty.pkitesting.CertificateBuilder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+final class CertificateNamesTest {
+    @TempDir
+    Path directory;
+
+    private static X509Certificate named(String subject) throws Exception {
+        return new CertificateBuilder()
+                .subject(subject)
+                .setIsCertificateAuthority(true)
+                .ecp256()
+                .buildSelfSigned()
+                .getCertificate();
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "CN=root | root",
+                "O=some, CN=alice, L=there | alice",
+                "CN=\"a, b+c\" | a, b+c",
+                "CN=first, CN=second | first",
+                "CN=Zoë | Zoë",
+                "O=nobody | ''"
+            })
+    void the_common_name_is_read_as_it_was_meant(String subject, String name) throws Exception {
+        assertThat(CertificateNames.commonName(named(subject))).isEqualTo(name);
+    }
+
+    @Test
+    void a_connection_without_tls_has_no_name() {
+        assertThat(CertificateNames.commonName((javax.net.ssl.SSLSession) null)).isNull();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "etcd.example, true",
+        "ETCD.example, true",
+        "a.etcd.example, false",
+        "one.wild.example, true",
+        "one.two.wild.example, false",
+        "wild.example, false",
+        "10.0.0.1, true",
+        "10.0.0.2, false",
+        "::1, true",
+        "0:0:0:0:0:0:0:1, true",
+        "common, false"
+    })
+    void a_certificate_is_for_the_hosts_it_lists(String host, boolean valid) throws Exception {
+        List<String> listed = List.of("etcd.example", "*.wild.example", "10.0.0.1", "::1");
+        String made = Files.readString(
+                CertificateMaker.provide(directory, listed, Instant.EPOCH, 1).certificate());
+        X509Certificate certificate = TlsPem.certificates("made", made).getFirst();
+        assertThat(CertificateNames.isValidFor(certificate, host)).isEqualTo(valid);
+    }
+}

@@ -1,0 +1,130 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.security.tls;
+
+import io.netty.pkitesting.CertificateBuilder;
+import io.netty.pkitesting.X509Bundle;
+import java.io.IOException;
+import java.math.BigInteger;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.security.KeyStore;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.time.Instant;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManagerFactory;
+import org.jspecify.annotations.Nullable;
+
+/** Certificates for tests, the files that servers read them from, and clients that show them. */
+public final class Certificates {
+    private static final char[] PASSWORD = "unused".toCharArray();
+
+    private Certificates() {}
+
+    public static X509Bundle authority(String name) throws Exception {
+        return authority(name, CertificateBuilder.Algorithm.ecp256);
+    }
+
+    /** One with another kind of key. */
+    public static X509Bundle authority(String name, CertificateBuilder.Algorithm key) throws Exception {
+        return new CertificateBuilder()
+                .subject("CN=" + name)
+                .setIsCertificateAuthority(true)
+                .algorithm(key)
+                .buildSelfSigned();
+    }
+
+    /** For {@code localhost}. */
+    public static X509Bundle server(X509Bundle authority) throws Exception {
+        return serverBuilder().buildIssuedBy(authority);
+    }
+
+    /** For one address, as text, or one host. */
+    public static X509Bundle of(X509Bundle authority, String place) throws Exception {
+        CertificateBuilder builder =
+                new CertificateBuilder().subject("CN=" + place).ecp256();
+        boolean isAddress = Character.isDigit(place.charAt(0));
+        return (isAddress ? builder.addSanIpAddress(place) : builder.addSanDnsName(place)).buildIssuedBy(authority);
+    }
+
+    static CertificateBuilder serverBuilder() {
+        return new CertificateBuilder()
+                .subject("CN=server")
+                .addSanDnsName("localhost")
+                .addSanIpAddress("127.0.0.1")
+                .ecp256();
+    }
+
+    public static X509Bundle client(X509Bundle authority, String name) throws Exception {
+        return clientBuilder(name).buildIssuedBy(authority);
+    }
+
+    static X509Bundle expiredClient(X509Bundle authority, String name) throws Exception {
+        Instant yesterday = Instant.now().minus(Duration.ofDays(1));
+        return clientBuilder(name)
+                .notBefore(yesterday.minus(Duration.ofDays(1)))
+                .notAfter(yesterday)
+                .buildIssuedBy(authority);
+    }
+
+    static CertificateBuilder clientBuilder(String name) {
+        return new CertificateBuilder()
+                .subject("O=test, CN=" + name)
+                .addSanDnsName(name + ".example")
+                .addExtendedKeyUsageClientAuth()
+                .ecp256();
+    }
+
+    /** Puts text in the place of a file in one step. */
+    public static Path write(Path file, String text) throws IOException {
+        return write(file, text.getBytes(StandardCharsets.US_ASCII));
+    }
+
+    public static Path write(Path file, byte[] bytes) throws IOException {
+        Path next = file.resolveSibling(file.getFileName() + ".next");
+        Files.write(next, bytes);
+        return Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+    }
+
+    /** A list of revoked certificates, DER; nobody checks who signed it. */
+    public static byte[] revoking(X509Certificate... certificates) {
+        byte[] algorithm = TlsDer.sequence(TlsDer.identifier("2a8648ce3d040302"));
+        byte[] time = TlsDer.value(TlsDer.UTC_TIME, "250101000000Z".getBytes(StandardCharsets.US_ASCII));
+        byte[][] entries = new byte[certificates.length][];
+        for (int i = 0; i < entries.length; i++) {
+            entries[i] = TlsDer.sequence(TlsDer.integer(certificates[i].getSerialNumber()), time);
+        }
+        byte[] content = TlsDer.sequence(
+                TlsDer.integer(BigInteger.ONE),
+                algorithm,
+                certificates[0].getIssuerX500Principal().getEncoded(),
+                time,
+                TlsDer.sequence(entries));
+        return TlsDer.sequence(content, algorithm, TlsDer.value(TlsDer.BIT_STRING, new byte[] {0, 1}));
+    }
+
+    /** A client that trusts an authority and shows a certificate, if there is one. */
+    public static SSLContext context(X509Certificate authority, @Nullable X509Bundle client) throws Exception {
+        KeyStore trusted = KeyStore.getInstance("PKCS12");
+        trusted.load(null, null);
+        trusted.setCertificateEntry("authority", authority);
+        TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+        trust.init(trusted);
+        KeyStore own = KeyStore.getInstance("PKCS12");
+        own.load(null, null);
+        if (client != null) {
+            own.setKeyEntry("client", client.getKeyPair().getPrivate(), PASSWORD, client.getCertificatePath());
+        }
+        KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+        keys.init(own, PASSWORD);
+        SSLContext context = SSLContext.getInstance("TLS");
+        context.init(keys.getKeyManagers(), trust.getTrustManagers(), null);
+        return context;
+    }
+}

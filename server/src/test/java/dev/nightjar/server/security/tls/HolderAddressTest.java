@@ -1,0 +1,55 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.security.tls;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.netty.pkitesting.CertificateBuilder;
+import io.netty.pkitesting.X509Bundle;
+import java.security.cert.X509Certificate;
+import org.junit.jupiter.api.Test;
+
+/** Names that lead nowhere end in {@code .invalid}, which is kept free for that. */
+class HolderAddressTest {
+    private final X509Bundle authority = authority();
+
+    private static X509Bundle authority() {
+        try {
+            return Certificates.authority("ca");
+        } catch (Exception e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    private X509Certificate certificate(String place) throws Exception {
+        return Certificates.of(authority, place).getCertificate();
+    }
+
+    @Test
+    void a_certificate_is_for_the_addresses_that_it_lists() throws Exception {
+        assertThat(HolderAddress.problem(certificate("127.0.0.1"), "127.0.0.1")).isNull();
+        assertThat(HolderAddress.problem(certificate("127.0.0.1"), "10.0.0.5"))
+                .isEqualTo("x509: certificate is valid for 127.0.0.1, not 10.0.0.5");
+    }
+
+    @Test
+    void and_for_those_to_which_its_names_lead() throws Exception {
+        assertThat(HolderAddress.problem(certificate("localhost"), "127.0.0.1")).isNull();
+        assertThat(HolderAddress.problem(certificate("localhost"), "10.0.0.5"))
+                .isEqualTo("tls: \"10.0.0.5\" does not match any of DNSNames [\"localhost\"]");
+        assertThat(HolderAddress.problem(certificate("member.invalid"), "127.0.0.1"))
+                .isEqualTo("tls: \"127.0.0.1\" does not match any of DNSNames [\"member.invalid\"]");
+    }
+
+    @Test
+    void one_that_lists_nothing_is_for_all() throws Exception {
+        X509Certificate bare = new CertificateBuilder()
+                .subject("CN=member")
+                .ecp256()
+                .buildIssuedBy(authority)
+                .getCertificate();
+        assertThat(HolderAddress.problem(bare, "10.0.0.5")).isNull();
+    }
+}

@@ -1,0 +1,453 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.security.tls;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.config.TlsConfig;
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.client.PageClient;
+import dev.nightjar.wire.server.WireServer;
+import dev.nightjar.wire.server.WireServer.Encryption;
+import io.netty.handler.ssl.SslContext;
+import io.netty.pkitesting.CertificateBuilder;
+import io.netty.pkitesting.X509Bundle;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import javax.net.ssl.SNIHostName;
+import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocket;
+import javax.net.ssl.SSLSocketFactory;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.KeyValuePair;
+
+/** Who gets in at a port with TLS, over real sockets. The port answers with the client's common name. */
+@Timeout(120)
+final class TlsEndpointTest {
+    private static final Logger LOG = (Logger) LoggerFactory.getLogger(TlsEndpoint.class);
+
+    @TempDir
+    Path directory;
+
+    private final BlockingQueue<String> log = new LinkedBlockingQueue<>();
+    private final EventLoops loops = EventLoops.create(1);
+    private final Map<String, String> flags = new HashMap<>();
+    private final AppenderBase<ILoggingEvent> appender = new AppenderBase<>() {
+        @Override
+        protected void append(ILoggingEvent event) {
+            List<KeyValuePair> fields = event.getKeyValuePairs();
+            log.add(event.getMessage() + " "
+                    + (fields == null ? List.<KeyValuePair>of() : fields)
+                            .stream()
+                                    .map(pair -> pair.key + "=" + pair.value)
+                                    .filter(pair -> !pair.startsWith("remote-addr="))
+                                    .collect(Collectors.joining(" ")));
+        }
+    };
+
+    private X509Bundle authority;
+    private volatile Duration clockOffset = Duration.ZERO;
+    private @Nullable WireServer server;
+
+    TlsEndpointTest() throws Exception {
+        authority = Certificates.authority("ca");
+    }
+
+    @BeforeEach
+    void startLog() {
+        appender.start();
+        LOG.addAppender(appender);
+    }
+
+    @AfterEach
+    void stop() {
+        if (server != null) {
+            server.shutdown(Duration.ZERO).join();
+        }
+        loops.close();
+        LOG.detachAppender(appender);
+    }
+
+    private String file(String name, String text) throws IOException {
+        return Certificates.write(directory.resolve(name), text).toString();
+    }
+
+    private void writeCertificate(X509Bundle certificate) throws IOException {
+        flags.put("key-file", file("key.pem", certificate.getPrivateKeyPEM()));
+        flags.put("cert-file", file("cert.pem", certificate.getCertificatePathPEM()));
+    }
+
+    private TlsConfig config() throws Exception {
+        return ServerConfig.of(flags).client().tls();
+    }
+
+    private void serve() throws Exception {
+        if (!flags.containsKey("cert-file")) {
+            writeCertificate(Certificates.server(authority));
+        }
+        serve(config());
+    }
+
+    private void serve(TlsConfig config) throws Exception {
+        server = WireServer.builder(loops)
+                .listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), Encryption.REQUIRED)
+                .tls(TlsEndpoint.open(
+                        config, TlsEndpoint.Side.CLIENT, () -> Instant.now().plus(clockOffset)))
+                .http(exchange -> exchange.respond(
+                        200,
+                        "text/plain",
+                        String.valueOf(CertificateNames.commonName(exchange.tlsSession()))
+                                .getBytes(StandardCharsets.UTF_8),
+                        Map.of()))
+                .start();
+    }
+
+    private InetSocketAddress address() {
+        return (InetSocketAddress) Objects.requireNonNull(server).addresses().getFirst();
+    }
+
+    /**
+     * The body of an answer; throws if the client is not let in, which with TLS 1.3 it notices only after it has
+     * written.
+     */
+    private String ask(@Nullable X509Bundle client, String protocol) throws Exception {
+        var context = Certificates.context(authority.getCertificate(), client);
+        return talk(
+                (SSLSocket) context.getSocketFactory()
+                        .createSocket(address().getAddress(), address().getPort()),
+                protocol);
+    }
+
+    private static String talk(SSLSocket connected, String protocol) throws IOException {
+        try (SSLSocket socket = connected) {
+            socket.setSoTimeout(60_000);
+            socket.setEnabledProtocols(new String[] {protocol});
+            socket.getOutputStream()
+                    .write("GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n"
+                            .getBytes(StandardCharsets.US_ASCII));
+            String answer = new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            if (answer.isEmpty()) {
+                throw new IOException("no answer");
+            }
+            return answer.substring(answer.indexOf("\r\n\r\n") + 4);
+        }
+    }
+
+    private String ask(@Nullable X509Bundle client) throws Exception {
+        return ask(client, "TLSv1.3");
+    }
+
+    private void assertRefused(@Nullable X509Bundle client, String reason) throws Exception {
+        for (String protocol : new String[] {"TLSv1.2", "TLSv1.3"}) {
+            assertThatThrownBy(() -> ask(client, protocol)).isInstanceOf(IOException.class);
+            assertThat(log.poll(60, TimeUnit.SECONDS))
+                    .startsWith("rejected connection on client endpoint ")
+                    .contains(reason);
+        }
+    }
+
+    @Test
+    void without_an_authority_for_clients_anybody_gets_in_and_nobody_has_a_name() throws Exception {
+        serve();
+        assertThat(ask(null)).isEqualTo("null");
+        assertThat(ask(Certificates.client(authority, "alice"))).isEqualTo("null");
+    }
+
+    @Test
+    void with_an_authority_only_its_valid_certificates_get_in_and_their_common_name_is_known() throws Exception {
+        flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        serve();
+        X509Bundle alice = Certificates.client(authority, "alice");
+        assertThat(ask(alice)).isEqualTo("alice");
+        assertThat(ask(alice, "TLSv1.2")).isEqualTo("alice");
+        assertRefused(null, "error=");
+        String refused = "dns-names=[alice.example] error=tls: failed to verify certificate: ";
+        assertRefused(Certificates.client(Certificates.authority("ca"), "alice"), refused);
+        assertRefused(Certificates.expiredClient(authority, "alice"), refused);
+        assertThat(ask(alice)).isEqualTo("alice");
+    }
+
+    @Test
+    void a_client_that_comes_back_with_its_session_keeps_its_name() throws Exception {
+        flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        serve();
+        var context = Certificates.context(authority.getCertificate(), Certificates.client(authority, "alice"));
+        for (String protocol : new String[] {"TLSv1.2", "TLSv1.2", "TLSv1.3", "TLSv1.3"}) {
+            var socket = (SSLSocket) context.getSocketFactory()
+                    .createSocket("localhost", address().getPort());
+            assertThat(talk(socket, protocol)).isEqualTo("alice");
+        }
+    }
+
+    @Test
+    void an_intermediate_that_is_limited_to_servers_cannot_issue_client_certificates() throws Exception {
+        flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        serve();
+        X509Bundle limited = intermediate().addExtendedKeyUsageServerAuth().buildIssuedBy(authority);
+        assertRefused(Certificates.client(limited, "root"), "x509: certificate specifies an incompatible key usage");
+    }
+
+    /** An Ed25519 authority selects the JDK provider. */
+    @ParameterizedTest
+    @CsvSource({"ecp256, TLSv1.2", "ecp256, TLSv1.3", "ed25519, TLSv1.2", "ed25519, TLSv1.3"})
+    void a_session_cannot_be_resumed_after_its_authority_has_expired(CertificateBuilder.Algorithm key, String protocol)
+            throws Exception {
+        X509Bundle expiring = intermediate()
+                .subject("CN=expiring")
+                .algorithm(key)
+                .notAfter(Instant.now().plus(Duration.ofHours(1)))
+                .buildSelfSigned();
+        flags.put("trusted-ca-file", file("ca.pem", expiring.getCertificatePEM()));
+        serve();
+        X509Bundle alice = Certificates.client(intermediate().buildIssuedBy(expiring), "alice");
+        SSLSocketFactory sockets =
+                Certificates.context(authority.getCertificate(), alice).getSocketFactory();
+        int port = address().getPort();
+        for (int i = 0; i < 3; i++) {
+            assertThat(talk((SSLSocket) sockets.createSocket("localhost", port), protocol))
+                    .isEqualTo("alice");
+        }
+        clockOffset = Duration.ofHours(2);
+        assertThatThrownBy(() -> talk((SSLSocket) sockets.createSocket("localhost", port), protocol))
+                .isInstanceOf(IOException.class);
+        assertThat(log.poll(60, TimeUnit.SECONDS)).contains("x509: certificate has expired or is not yet valid");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"127.0.0.1", "localhost"})
+    @EnabledOnOs(OS.LINUX) // where 127.0.0.2 is a local address
+    void a_member_resumes_its_session_only_from_the_address_of_its_certificate(String name) throws Exception {
+        X509Bundle own = Certificates.server(authority);
+        flags.put("peer-key-file", file("key.pem", own.getPrivateKeyPEM()));
+        flags.put("peer-cert-file", file("cert.pem", own.getCertificatePathPEM()));
+        flags.put("peer-trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        serve(ServerConfig.of(flags).peer().tls());
+        SSLSocketFactory sockets = Certificates.context(authority.getCertificate(), Certificates.of(authority, name))
+                .getSocketFactory();
+        int port = address().getPort();
+        for (int i = 0; i < 3; i++) {
+            assertThat(talk((SSLSocket) sockets.createSocket("127.0.0.1", port), "TLSv1.3"))
+                    .isEqualTo(name);
+        }
+        var elsewhere = (SSLSocket) sockets.createSocket("127.0.0.1", port, InetAddress.ofLiteral("127.0.0.2"), 0);
+        assertThatThrownBy(() -> talk(elsewhere, "TLSv1.3")).isInstanceOf(IOException.class);
+        assertThat(log.poll(60, TimeUnit.SECONDS)).contains("127.0.0.2");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"ecp256, TLS1.2", "ecp256, TLS1.3", "ed25519, TLS1.2", "ed25519, TLS1.3"})
+    void a_member_reconnects_to_one_whose_chain_has_an_intermediate(CertificateBuilder.Algorithm key, String version)
+            throws Exception {
+        authority = Certificates.authority("ca", key);
+        X509Bundle own = Certificates.server(intermediate().buildIssuedBy(authority));
+        flags.put("peer-key-file", file("key.pem", own.getPrivateKeyPEM()));
+        flags.put("peer-cert-file", file("cert.pem", own.getCertificatePathPEM()));
+        flags.put("peer-trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        flags.put("tls-max-version", version);
+        ServerConfig config = ServerConfig.of(flags);
+        serve(config.peer().tls());
+        SslContext tls = TlsEndpoint.openForPages(config.peer().links()).context();
+        PageClient client = new PageClient(loops, Runnable::run, 1024);
+        for (int i = 0; i < 4; i++) {
+            assertThat(client.get(address(), tls, "/").get().body()).isEqualTo("server");
+        }
+    }
+
+    private static CertificateBuilder intermediate() {
+        return new CertificateBuilder()
+                .subject("CN=intermediate")
+                .setIsCertificateAuthority(true)
+                .ecp256();
+    }
+
+    @Test
+    void keys_that_the_native_library_does_not_take_are_taken() throws Exception {
+        authority = new CertificateBuilder()
+                .subject("CN=ca")
+                .setIsCertificateAuthority(true)
+                .algorithm(CertificateBuilder.Algorithm.ed25519)
+                .buildSelfSigned();
+        flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        writeCertificate(Certificates.serverBuilder()
+                .algorithm(CertificateBuilder.Algorithm.ed25519)
+                .buildIssuedBy(authority));
+        serve();
+        assertThat(ask(Certificates.clientBuilder("alice")
+                        .algorithm(CertificateBuilder.Algorithm.ecp384)
+                        .buildIssuedBy(authority)))
+                .isEqualTo("alice");
+        assertThat(ask(Certificates.clientBuilder("bob")
+                        .algorithm(CertificateBuilder.Algorithm.ed25519)
+                        .buildIssuedBy(authority)))
+                .isEqualTo("bob");
+    }
+
+    @Test
+    void client_cert_auth_alone_trusts_the_runtimes_authorities() throws Exception {
+        flags.put("client-cert-auth", "true");
+        serve();
+        assertRefused(null, "error=");
+        assertRefused(Certificates.client(authority, "alice"), "error=");
+    }
+
+    @Test
+    void revoked_certificates_are_refused_as_soon_as_the_list_says_so() throws Exception {
+        X509Bundle alice = Certificates.client(authority, "alice");
+        X509Bundle bob = Certificates.client(authority, "bob");
+        Path list = Certificates.write(directory.resolve("crl"), Certificates.revoking(alice.getCertificate()));
+        flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        flags.put("client-crl-file", list.toString());
+        serve();
+        String serial = alice.getCertificate().getSerialNumber().toString(16);
+        assertRefused(alice, "dns-names=[alice.example] error=transport: certificate serial " + serial + " revoked");
+        assertThat(ask(bob, "TLSv1.2")).isEqualTo("bob");
+        Certificates.write(list, Certificates.revoking(alice.getCertificate(), bob.getCertificate()));
+        assertThatThrownBy(() -> ask(bob, "TLSv1.2")).isInstanceOf(IOException.class);
+        assertThat(log.take()).startsWith("read the changed TLS files");
+    }
+
+    @Test
+    void a_certificate_must_be_for_an_allowed_host() throws Exception {
+        flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        flags.put("client-cert-allowed-hostname", "carol.example,alice.example");
+        serve();
+        assertThat(ask(Certificates.client(authority, "alice"))).isEqualTo("alice");
+        assertRefused(Certificates.client(authority, "bob"), "error=client certificate authentication failed");
+    }
+
+    @Test
+    void a_new_certificate_serves_the_next_connection_and_a_broken_one_changes_nothing() throws Exception {
+        serve();
+        Files.writeString(directory.resolve("cert.pem"), "-----BEGIN CERTIFICATE-----\nMIIB");
+        assertThat(ask(null)).isEqualTo("null");
+        assertThat(ask(null)).isEqualTo("null");
+        assertThat(log.take()).startsWith("the changed TLS files cannot be used");
+        X509Bundle old = authority;
+        authority = Certificates.authority("new");
+        writeCertificate(Certificates.server(authority));
+        assertThat(ask(null)).isEqualTo("null");
+        assertThat(log.take()).as("told once").startsWith("read the changed TLS files");
+        authority = old;
+        assertThatThrownBy(() -> ask(null)).isInstanceOf(IOException.class);
+    }
+
+    @Test
+    void older_versions_of_tls_are_refused() throws Exception {
+        serve();
+        // A record of TLS 1.0 with a greeting of 1.1: random bytes, no session, one cipher suite, no compression.
+        byte[] hello = HexFormat.of().parseHex("160301002d" + "01000029" + "0302" + "07".repeat(32) + "000002c0090100");
+        try (var socket = new Socket(address().getAddress(), address().getPort())) {
+            socket.setSoTimeout(60_000);
+            socket.getOutputStream().write(hello);
+            byte[] alert = socket.getInputStream().readNBytes(7);
+            assertThat(alert).startsWith(0x15).endsWith(2, 70);
+        }
+        assertThat(log.take()).startsWith("rejected connection on client endpoint ");
+    }
+
+    @Test
+    void a_plaintext_request_is_refused_and_not_repeated_in_the_log() throws Exception {
+        serve();
+        try (var socket = new Socket(address().getAddress(), address().getPort())) {
+            socket.getOutputStream().write("GET /?secret HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+            assertThat(log.take())
+                    .isEqualTo("rejected connection on client endpoint"
+                            + " server-name= error=tls: first record does not look like a TLS handshake");
+        }
+    }
+
+    @Test
+    void the_log_tells_which_host_a_refused_client_has_asked_for() throws Exception {
+        flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        serve();
+        for (String protocol : List.of("TLSv1.2", "TLSv1.3")) {
+            var context = Certificates.context(authority.getCertificate(), null);
+            var socket = (SSLSocket) context.getSocketFactory()
+                    .createSocket(address().getAddress(), address().getPort());
+            SSLParameters parameters = socket.getSSLParameters();
+            parameters.setServerNames(List.of(new SNIHostName("db.example")));
+            socket.setSSLParameters(parameters);
+            assertThatThrownBy(() -> talk(socket, protocol)).isInstanceOf(IOException.class);
+            assertThat(log.poll(60, TimeUnit.SECONDS))
+                    .startsWith("rejected connection on client endpoint server-name=db.example error=");
+        }
+    }
+
+    @Test
+    void the_peer_port_tells_of_refusals_in_its_own_words() throws Exception {
+        writeCertificate(Certificates.server(authority));
+        TlsEndpoint.open(config(), TlsEndpoint.Side.PEER)
+                .refused(new InetSocketAddress(InetAddress.getLoopbackAddress(), 1), "", new IOException("no"));
+        assertThat(log.take()).isEqualTo("rejected connection on peer endpoint server-name= error=no");
+    }
+
+    @Test
+    void versions_and_cipher_suites_can_be_chosen() throws Exception {
+        flags.put("tls-max-version", "TLS1.2");
+        flags.put("cipher-suites", "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
+        serve();
+        assertThat(ask(null, "TLSv1.2")).isEqualTo("null");
+        assertThatThrownBy(() -> ask(null, "TLSv1.3")).isInstanceOf(IOException.class);
+        var context = Certificates.context(authority.getCertificate(), null);
+        var socket = (SSLSocket) context.getSocketFactory()
+                .createSocket(address().getAddress(), address().getPort());
+        socket.setEnabledCipherSuites(new String[] {"TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"});
+        assertThatThrownBy(() -> talk(socket, "TLSv1.2")).isInstanceOf(IOException.class);
+    }
+
+    @Test
+    void files_that_cannot_be_used_are_named() throws Exception {
+        X509Bundle certificate = Certificates.server(authority);
+        flags.put("cert-file", file("cert.pem", certificate.getCertificatePathPEM()));
+        assertUnusable("KeyFile and CertFile must both be present[key: , cert: " + flags.get("cert-file") + "]");
+        flags.put("key-file", file("key.pem", Certificates.server(authority).getPrivateKeyPEM()));
+        assertUnusable("tls: private key does not match public key");
+        flags.put("key-file", "nowhere");
+        assertUnusable("open nowhere: no such file or directory");
+        flags.put("key-file", flags.get("cert-file"));
+        assertUnusable(flags.get("cert-file") + " has no private key in PEM form that is not encrypted");
+        flags.put("key-file", file("key.pem", certificate.getPrivateKeyPEM()));
+        flags.put("trusted-ca-file", flags.get("key-file"));
+        assertUnusable(flags.get("key-file") + " has no certificate in PEM form");
+    }
+
+    private void assertUnusable(String message) {
+        assertThatThrownBy(() -> TlsEndpoint.open(config(), TlsEndpoint.Side.CLIENT))
+                .isInstanceOf(TlsFilesException.class)
+                .hasMessage(message);
+    }
+}

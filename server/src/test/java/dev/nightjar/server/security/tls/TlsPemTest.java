@@ -1,0 +1,83 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.security.tls;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.math.BigInteger;
+import java.security.KeyPair;
+import java.security.KeyPairGenerator;
+import java.security.PrivateKey;
+import java.security.interfaces.ECPrivateKey;
+import java.security.interfaces.RSAPrivateCrtKey;
+import java.security.spec.ECGenParameterSpec;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+final class TlsPemTest {
+    private static KeyPair elliptic(String curve) throws Exception {
+        KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
+        generator.initialize(new ECGenParameterSpec(curve));
+        return generator.generateKeyPair();
+    }
+
+    private static PrivateKey read(String form, byte[] key) throws TlsFilesException {
+        return TlsPem.privateKey("file", "what others wrote before\n" + TlsPem.encode(form, key) + "and after");
+    }
+
+    @Test
+    void a_key_in_javas_own_form() throws Exception {
+        for (String kind : new String[] {"RSA", "EC", "Ed25519"}) {
+            PrivateKey key =
+                    KeyPairGenerator.getInstance(kind).generateKeyPair().getPrivate();
+            assertThat(read("PRIVATE KEY", key.getEncoded())).isEqualTo(key);
+        }
+    }
+
+    @Test
+    void an_rsa_key_in_its_old_form() throws Exception {
+        var key = (RSAPrivateCrtKey)
+                KeyPairGenerator.getInstance("RSA").generateKeyPair().getPrivate();
+        byte[] old = TlsDer.sequence(
+                TlsDer.integer(BigInteger.ZERO),
+                TlsDer.integer(key.getModulus()),
+                TlsDer.integer(key.getPublicExponent()),
+                TlsDer.integer(key.getPrivateExponent()),
+                TlsDer.integer(key.getPrimeP()),
+                TlsDer.integer(key.getPrimeQ()),
+                TlsDer.integer(key.getPrimeExponentP()),
+                TlsDer.integer(key.getPrimeExponentQ()),
+                TlsDer.integer(key.getCrtCoefficient()));
+        assertThat(read("RSA PRIVATE KEY", old)).isEqualTo(key);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"secp256r1, 2a8648ce3d030107, 32", "secp384r1, 2b81040022, 48", "secp521r1, 2b81040023, 66"})
+    void an_elliptic_key_in_its_old_form(String curve, String identifier, int bytes) throws Exception {
+        KeyPair pair = elliptic(curve);
+        BigInteger secret = ((ECPrivateKey) pair.getPrivate()).getS();
+        byte[] number = new byte[bytes];
+        byte[] shortest = secret.toByteArray();
+        int zeros = shortest.length > bytes ? 1 : 0;
+        System.arraycopy(shortest, zeros, number, bytes - shortest.length + zeros, shortest.length - zeros);
+        byte[] old = TlsDer.sequence(
+                TlsDer.integer(BigInteger.ONE),
+                TlsDer.value(TlsDer.OCTET_STRING, number),
+                TlsDer.value(TlsDer.PART, TlsDer.identifier(identifier)));
+        assertThat(((ECPrivateKey) read("EC PRIVATE KEY", old)).getS()).isEqualTo(secret);
+    }
+
+    @Test
+    void what_is_no_key_is_refused_with_the_files_name() {
+        assertThatThrownBy(() -> read("EC PRIVATE KEY", new byte[] {0x30, 3, 2, 1}))
+                .isInstanceOf(TlsFilesException.class)
+                .hasMessageStartingWith("file has a private key that cannot be read");
+        assertThatThrownBy(() -> read("CERTIFICATE", new byte[] {0x30, 0}))
+                .isInstanceOf(TlsFilesException.class)
+                .hasMessageStartingWith("file has no private key");
+    }
+}

@@ -1,0 +1,40 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.security.token;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class CredentialsTest {
+    @ParameterizedTest
+    @CsvSource(
+            nullValues = "-",
+            value = {
+                "-, -, -",
+                "a, -, a",
+                "a, b, a",
+                "'', b, ''",
+                "-, b, b",
+                "Bearer a, -, a",
+                "-, Bearer b, b",
+                "-, bearer b, bearer b",
+                "-, Bearer  b, ' b'",
+                "-, Bearer, Bearer",
+                "-, Basic b, Basic b"
+            })
+    void the_token_header_comes_first_and_a_scheme_is_cut_off(
+            @Nullable String token, @Nullable String authorization, @Nullable String expected) {
+        assertThat(Credentials.token(token, authorization)).isEqualTo(expected);
+    }
+
+    @Test
+    void a_fingerprint_does_not_tell_the_token() {
+        assertThat(Credentials.fingerprint("abc")).isEqualTo("ba7816bf8f01");
+    }
+}

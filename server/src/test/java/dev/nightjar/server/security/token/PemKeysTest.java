@@ -1,0 +1,118 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.security.token;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.server.security.token.JwtAlgorithm.Family;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyPair;
+import java.security.KeyStore;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+class PemKeysTest {
+    private static byte[] pem(String label, byte[] content) {
+        return KeyFiles.pem(label, content).getBytes(ISO_8859_1);
+    }
+
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "SECRET")
+    void both_halves_are_read(Family family) throws GeneralSecurityException {
+        KeyPair pair = KeyFiles.pair(family);
+        assertThat(PemKeys.privateKey(
+                        family, pem("PRIVATE KEY", pair.getPrivate().getEncoded())))
+                .isEqualTo(pair.getPrivate());
+        assertThat(PemKeys.publicKey(family, pem("PUBLIC KEY", pair.getPublic().getEncoded())))
+                .isEqualTo(pair.getPublic());
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"RSA", "P256", "P384", "P521"})
+    void older_forms_of_private_keys_are_read(Family family) throws GeneralSecurityException {
+        KeyPair pair = KeyFiles.pair(family);
+        byte[] inner = KeyFiles.inner(pair.getPrivate().getEncoded());
+        String label = family == Family.RSA ? "RSA PRIVATE KEY" : "EC PRIVATE KEY";
+        byte[] file = ("-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n"
+                        + KeyFiles.pem(label, inner))
+                .getBytes(ISO_8859_1);
+        assertThat(PemKeys.privateKey(family, file)).isEqualTo(pair.getPrivate());
+    }
+
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "SECRET")
+    void the_public_half_is_found_from_the_private_one(Family family) throws GeneralSecurityException {
+        JwtAlgorithm algorithm = switch (family) {
+            case RSA -> JwtAlgorithm.PS256;
+            case P256 -> JwtAlgorithm.ES256;
+            case P384 -> JwtAlgorithm.ES384;
+            case P521 -> JwtAlgorithm.ES512;
+            case ED25519 -> JwtAlgorithm.EDDSA;
+            case SECRET -> throw new AssertionError();
+        };
+        // Both roots come up: each is right for half of the keys.
+        for (int i = 0; i < (family == Family.RSA ? 1 : 10); i++) {
+            KeyPair pair = family == Family.RSA ? KeyFiles.pair(family) : KeyFiles.newPair(family);
+            assertThat(PublicHalf.of(algorithm, pair.getPrivate())).isEqualTo(pair.getPublic());
+        }
+    }
+
+    @Test
+    void a_certificate_stands_for_its_key(@TempDir Path directory)
+            throws IOException, InterruptedException, GeneralSecurityException {
+        Path file = directory.resolve("store.p12");
+        Process keytool = new ProcessBuilder(
+                        Path.of(System.getProperty("java.home"), "bin", "keytool")
+                                .toString(),
+                        "-genkeypair",
+                        "-keyalg",
+                        "EC",
+                        "-groupname",
+                        "secp256r1",
+                        "-dname",
+                        "CN=u",
+                        "-alias",
+                        "a",
+                        "-storetype",
+                        "PKCS12",
+                        "-storepass",
+                        "changeit",
+                        "-keystore",
+                        file.toString())
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve("log").toFile())
+                .start();
+        assertThat(keytool.waitFor()).isZero();
+        KeyStore store = KeyStore.getInstance("PKCS12");
+        try (InputStream in = Files.newInputStream(file)) {
+            store.load(in, "changeit".toCharArray());
+        }
+        var certificate = store.getCertificate("a");
+        assertThat(PemKeys.publicKey(Family.P256, pem("CERTIFICATE", certificate.getEncoded())))
+                .isEqualTo(certificate.getPublicKey());
+    }
+
+    @Test
+    void what_is_no_such_key_is_refused() {
+        KeyPair pair = KeyFiles.pair(Family.P256);
+        byte[] own = pem("PRIVATE KEY", pair.getPrivate().getEncoded());
+        byte[] other = pem("PUBLIC KEY", pair.getPublic().getEncoded());
+        assertThatThrownBy(() -> PemKeys.privateKey(Family.P384, own)).isInstanceOf(GeneralSecurityException.class);
+        assertThatThrownBy(() -> PemKeys.privateKey(Family.RSA, own)).isInstanceOf(GeneralSecurityException.class);
+        assertThatThrownBy(() -> PemKeys.privateKey(Family.P256, other)).isInstanceOf(GeneralSecurityException.class);
+        assertThatThrownBy(() -> PemKeys.publicKey(Family.P384, other)).isInstanceOf(GeneralSecurityException.class);
+        assertThatThrownBy(() -> PemKeys.publicKey(Family.P256, own)).isInstanceOf(GeneralSecurityException.class);
+        assertThatThrownBy(() -> PemKeys.publicKey(Family.P256, "text".getBytes(ISO_8859_1)))
+                .isInstanceOf(GeneralSecurityException.class);
+    }
+}

@@ -1,0 +1,88 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.security.token;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.core.auth.Caller;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+class SimpleTokensTest {
+    private static final Duration LIFE = Duration.ofMinutes(5);
+
+    private final ManualClock clock = new ManualClock();
+    private final SimpleTokens tokens = new SimpleTokens(SecureRandom::new, clock::nanoTime, LIFE);
+
+    @Test
+    void a_login_gives_sixteen_random_letters_and_its_place_in_the_log() {
+        assertThat(tokens.refusal()).isNull();
+        Set<String> prefixes = new HashSet<>();
+        for (int i = 0; i < 1000; i++) {
+            prefixes.add(tokens.newPrefix());
+        }
+        assertThat(prefixes).hasSize(1000).allMatch(prefix -> prefix.matches("[a-zA-Z]{16}"));
+        assertThat(String.join("", prefixes).chars().distinct()).hasSize(52);
+
+        tokens.loggedIn("u", "prefix.12");
+        assertThat(tokens.issue("u", 7, "prefix.12")).isEqualTo("prefix.12");
+        assertThat(tokens.caller("prefix.12", 9)).isEqualTo(new Caller("u", 9));
+        assertThat(tokens.caller("prefix.13", 9)).isNull();
+    }
+
+    @Test
+    void each_use_starts_the_life_anew() {
+        tokens.loggedIn("u", "t.1");
+        for (int i = 0; i < 3; i++) {
+            clock.advance(LIFE);
+            tokens.maintain();
+            assertThat(tokens.caller("t.1", 1)).isNotNull();
+        }
+        clock.advance(LIFE.plusNanos(1));
+        assertThat(tokens.caller("t.1", 1)).isNull();
+    }
+
+    @Test
+    void what_has_run_out_is_forgotten() {
+        tokens.loggedIn("u", "old.1");
+        clock.advance(LIFE);
+        tokens.loggedIn("u", "new.2");
+        clock.advance(Duration.ofNanos(1));
+        assertThat(tokens.size()).isEqualTo(2);
+        tokens.maintain();
+        assertThat(tokens.size()).isEqualTo(1);
+        assertThat(tokens.caller("new.2", 1)).isNotNull();
+    }
+
+    @Test
+    void tokens_end_with_the_user_or_with_authentication() {
+        tokens.loggedIn("u", "a.1");
+        tokens.loggedIn("u", "b.2");
+        tokens.loggedIn("v", "c.3");
+        tokens.loggedOut("u");
+        assertThat(tokens.caller("a.1", 1)).isNull();
+        assertThat(tokens.caller("b.2", 1)).isNull();
+        assertThat(tokens.caller("c.3", 1)).isNotNull();
+        tokens.allLoggedOut();
+        assertThat(tokens.caller("c.3", 1)).isNull();
+    }
+
+    @Test
+    void beyond_the_limit_the_one_without_use_for_longest_ends() {
+        for (int i = 0; i < SimpleTokens.MOST_TOKENS; i++) {
+            tokens.loggedIn("u", "t." + i);
+            clock.advance(Duration.ofNanos(1));
+        }
+        assertThat(tokens.caller("t.0", 1)).isNotNull();
+        tokens.loggedIn("u", "t.more");
+        assertThat(tokens.caller("t.0", 1)).isNotNull();
+        assertThat(tokens.caller("t.1", 1)).isNull();
+        assertThat(tokens.caller("t.2", 1)).isNotNull();
+        assertThat(tokens.caller("t.more", 1)).isNotNull();
+    }
+}

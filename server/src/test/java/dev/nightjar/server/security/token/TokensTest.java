@@ -1,0 +1,101 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.security.token;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.core.ApiError;
+import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.security.token.JwtAlgorithm.Family;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class TokensTest {
+    private final ManualClock clock = new ManualClock();
+
+    private Tokens open(String flag) throws ConfigException {
+        return Tokens.open(
+                new ServerConfig.Auth(flag, Duration.ofSeconds(2), 10), SecureRandom::new, clock::nanoTime, clock);
+    }
+
+    @Test
+    void simple_tokens_live_as_long_as_the_flag_says() throws ConfigException {
+        Tokens tokens = open("simple");
+        tokens.loggedIn("u", "t.1");
+        clock.advance(Duration.ofSeconds(2));
+        assertThat(tokens.caller("t.1", 1)).isNotNull();
+        clock.advance(Duration.ofSeconds(3));
+        assertThat(tokens.caller("t.1", 1)).isNull();
+    }
+
+    @Test
+    void without_a_kind_nobody_can_log_in() throws ConfigException {
+        Tokens tokens = open("");
+        assertThat(tokens.refusal()).isEqualTo(ApiError.AUTH_FAILED);
+        tokens.loggedIn("u", "t.1");
+        assertThat(tokens.caller("t.1", 1)).isNull();
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "foo",
+                "Simple",
+                "simple,a",
+                "simple,a=b=c",
+                "simple,a=b,a=b",
+                "jwt",
+                "jwt,",
+                "jwt,sign-method=none",
+                "jwt,sign-method=hs256,priv-key=pom.xml",
+                "jwt,sign-method=HS256,priv-key=no such file",
+                "jwt,sign-method=HS256,priv-key=pom.xml,ttl=5"
+            })
+    void options_that_make_no_sense_end_the_start(String flag) {
+        assertThatThrownBy(() -> open(flag))
+                .isInstanceOf(ConfigException.class)
+                .hasMessage("auth: invalid auth options");
+    }
+
+    @Test
+    void unknown_options_are_let_through() throws ConfigException {
+        assertThat(open("simple,a=b")).isInstanceOf(SimpleTokens.class);
+        assertThat(open("jwt,a=b,sign-method=HS256,priv-key=pom.xml,ttl=1h")).isInstanceOf(JwtTokens.class);
+    }
+
+    @Test
+    void keys_that_are_missing_or_unfit_end_the_start(@TempDir Path directory) throws IOException {
+        KeyFiles files = new KeyFiles(directory);
+        Path own = files.write(
+                "own", "PRIVATE KEY", KeyFiles.pair(Family.P256).getPrivate().getEncoded());
+        Path other = files.write(
+                "other", "PUBLIC KEY", KeyFiles.newPair(Family.P256).getPublic().getEncoded());
+        Path empty = files.write("empty", new byte[0]);
+        Path text = files.write("text", "hush-hush".getBytes(ISO_8859_1));
+        refused("ES256", "auth: missing key data");
+        refused("HS256", "auth: missing key data");
+        refused("HS256,pub-key=" + other, "auth: missing key data");
+        refused("HS256,priv-key=" + empty, "auth: missing key data");
+        refused("ES256,priv-key=" + own + ",pub-key=" + other, "auth: public and private keys don't match");
+        refused("ES384,priv-key=" + own, "invalid key: Key must be a PEM encoded PKCS1 or PKCS8 key");
+        refused("RS256,priv-key=" + text, "invalid key: Key must be a PEM encoded PKCS1 or PKCS8 key");
+    }
+
+    private void refused(String options, String message) {
+        assertThatThrownBy(() -> open("jwt,sign-method=" + options))
+                .isInstanceOf(ConfigException.class)
+                .hasMessage(message)
+                .hasNoCause();
+    }
+}
