@@ -7,15 +7,19 @@ package dev.nightjar.server.bootstrap;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.InitialCluster;
+import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.node.datadir.Identity;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 
 /**
- * How a member begins that has no data. An immutable value.
+ * The initial configuration of a member that has no Raft state yet.
  *
- * @param identity who it is
- * @param voters the first voters of a new cluster; empty for a member that waits for a cluster to take it in
- * @param members all members of the cluster with their addresses, this one too, as long as no registry tells them
+ * @param identity the cluster ID and member ID
+ * @param voters the initial voters of a new cluster; empty for a member that joins an existing one
+ * @param members all members, including the local one, with their URLs; used until the replicated membership is
+ *     available
  */
 public record Bootstrap(Identity identity, List<MemberId> voters, List<Member> members) {
     public Bootstrap {
@@ -23,8 +27,22 @@ public record Bootstrap(Identity identity, List<MemberId> voters, List<Member> m
         members = List.copyOf(members);
     }
 
-    /** Returns the bootstrap of the member called {@code name}, which must be listed in {@code cluster}. */
+    /**
+     * Returns the bootstrap of the member called {@code name}, which must be listed in {@code cluster}. IDs are derived
+     * from the list, so all members compute the same ones without coordination.
+     */
     public static Bootstrap forNewCluster(InitialCluster cluster, String name) {
-        return NewCluster.of(cluster, name);
+        List<Member> members = new ArrayList<>();
+        cluster.members()
+                .forEach((memberName, urls) -> members.add(Member.newBuilder()
+                        .setID(cluster.memberId(memberName).value())
+                        .setName(memberName)
+                        .addAllPeerURLs(ServerUrl.texts(urls))
+                        .build()));
+        members.sort(Comparator.comparing(Member::getID, Long::compareUnsigned));
+        return new Bootstrap(
+                new Identity(cluster.clusterId(), cluster.memberId(name)),
+                members.stream().map(member -> new MemberId(member.getID())).toList(),
+                members);
     }
 }

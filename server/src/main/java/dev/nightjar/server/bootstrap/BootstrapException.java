@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server.bootstrap;
 
-/** A member cannot find out how to begin, or must not; the message says why, in words for an operator. */
+/** A member cannot or must not be bootstrapped. The message is meant for the operator. */
 public final class BootstrapException extends Exception {
     private static final long serialVersionUID = 1L;
 

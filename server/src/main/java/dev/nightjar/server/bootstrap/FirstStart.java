@@ -4,48 +4,61 @@
  */
 package dev.nightjar.server.bootstrap;
 
+import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.Discovery;
 import dev.nightjar.server.config.InitialCluster;
+import dev.nightjar.server.config.InitialCluster.HostResolver;
 import dev.nightjar.server.config.MemberIds;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerConfig.ClusterState;
+import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses how a member learns its beginnings:
+ * Resolves the {@link Bootstrap} of a starting member in two steps:
  *
- * <pre>
- *   who is in the list    --initial-cluster, or the SRV records of --discovery-srv, or those who come to
- *                         --discovery-endpoints
- *   what the list means   --initial-cluster-state: a {@link NewCluster}, or an {@link ExistingCluster} that has
- *                         named the member already
- * </pre>
+ * <ol>
+ *   <li>The initial cluster comes from {@code --initial-cluster}, {@code --discovery-srv} or
+ *       {@code --discovery-endpoints}.
+ *   <li>{@code --initial-cluster-state} selects whether its members form a new cluster, or the local member joins a
+ *       running one to which it has been added.
+ * </ol>
  *
- * <p>Once a member has a data directory, that says who it is, and the flags mean nothing any more. Stateless.
+ * <p>Once the data directory records an identity, it takes precedence over these flags.
  */
 public final class FirstStart {
+    /** Short, because the peers of a new cluster are usually not running yet and startup waits for this. */
+    private static final Duration NEW_CLUSTER_TIMEOUT = Duration.ofSeconds(1);
+
+    private static final Duration JOIN_TIMEOUT = Duration.ofSeconds(10);
+
+    /** Short, because a member that already has its log does not need the response. */
+    private static final Duration RESUME_TIMEOUT = Duration.ofSeconds(2);
+
     private FirstStart() {}
 
     /**
-     * Learns it; may wait for other members and for DNS.
+     * Resolves the bootstrap. May block on peers and DNS.
      *
-     * @throws BootstrapException if it cannot be learned, or the member is not wanted
+     * @throws BootstrapException if the configuration is invalid or the cluster does not accept this member
      */
     public static Bootstrap learn(ServerConfig config) throws BootstrapException {
         Path directory = config.member().dataDir();
         try {
             if (Identity.isIn(directory)) {
-                return again(config, Identity.read(directory));
+                return resume(config, Identity.read(directory));
             }
             InitialCluster listed = listed(config);
             return switch (config.cluster().state()) {
-                case NEW -> NewCluster.begin(config, listed, new RetryingResolver());
-                case EXISTING -> ExistingCluster.join(config, listed, new RetryingResolver());
+                case NEW -> createCluster(config, listed);
+                case EXISTING -> joinCluster(config, listed);
             };
         } catch (ConfigException | UnusableFilesException e) {
             throw new BootstrapException(String.valueOf(e.getMessage()), e);
@@ -56,7 +69,7 @@ public final class FirstStart {
         InitialCluster initial = config.cluster().initial();
         Discovery discovery = config.cluster().discovery();
         if (!discovery.srv().isEmpty()) {
-            return new ServiceRecords(ServiceRecords.SYSTEM, new RetryingResolver()).list(config);
+            return new SrvDiscovery(SrvDiscovery.SYSTEM, new RetryingResolver()).discover(config);
         }
         if (discovery.endpoints().isEmpty()) {
             return initial;
@@ -64,24 +77,114 @@ public final class FirstStart {
         if (config.cluster().state() == ClusterState.EXISTING) {
             throw new BootstrapException("discovery URL should not be set when joining existing initial cluster");
         }
-        try (DiscoveryService service = new DiscoveryService(discovery)) {
+        try (DiscoveryClient service = new DiscoveryClient(discovery)) {
             return service.join(initial, config.member().name());
         }
     }
 
     /**
-     * For a member that was cut off in its first start: if it has no log yet, it still has to know whether it founds a
-     * cluster. It does if the cluster's id is made of its own alone. If not, it may still wait for its first snapshot,
-     * and has to know where that is.
+     * Bootstraps a member of a new cluster. A member that has lost its data could vote twice, so running peers are
+     * checked for its ID. If none responds now, the peer handshake detects the loss later.
      */
-    private static Bootstrap again(ServerConfig config, Identity identity)
+    private static Bootstrap createCluster(ServerConfig config, InitialCluster cluster)
+            throws ConfigException, BootstrapException {
+        String name = config.member().name();
+        cluster.checkMember(name, config.peer().advertiseUrls(), new RetryingResolver());
+        Bootstrap bootstrap = Bootstrap.forNewCluster(cluster, name);
+        List<ServerUrl> peers = cluster.urlsOfOthers(name);
+        MembersClient.Cluster running =
+                peers.isEmpty() ? null : new MembersClient(config.peer()).fetch(peers, NEW_CLUSTER_TIMEOUT);
+        if (running != null) {
+            running.requireNeverStarted(bootstrap.identity().memberId());
+        }
+        return bootstrap;
+    }
+
+    /**
+     * Bootstraps a member that was added with {@code member add}. It looks up its ID in the running cluster by its peer
+     * URLs, and starts empty until the leader replicates to it.
+     */
+    private static Bootstrap joinCluster(ServerConfig config, InitialCluster listed)
+            throws ConfigException, BootstrapException {
+        String name = config.member().name();
+        listed.checkListed(name);
+        MembersClient.Cluster running =
+                new MembersClient(config.peer()).fetchWithDnsRetry(listed.urlsOfOthers(name), JOIN_TIMEOUT);
+        if (running == null) {
+            throw new BootstrapException("cannot fetch cluster info from peer urls: could not retrieve cluster"
+                    + " information from the given URLs");
+        }
+        MemberId self = findMemberId(name, listed, running.members(), new RetryingResolver());
+        if (!running.isNightjar()) {
+            throw new BootstrapException("incompatible with current running cluster: its members do not run Nightjar");
+        }
+        running.requireNeverStarted(self);
+        return new Bootstrap(new Identity(running.id(), self), List.of(), running.members());
+    }
+
+    /**
+     * Bootstraps a member that has an identity but may have crashed before creating its log. It is the initial voter if
+     * the cluster ID derives from its member ID alone. Otherwise it may still be waiting for its first snapshot, and
+     * needs the peers' URLs to fetch it.
+     */
+    private static Bootstrap resume(ServerConfig config, Identity identity)
             throws BootstrapException, UnusableFilesException {
         List<MemberId> self = List.of(identity.memberId());
         if (MemberIds.clusterId(self) == identity.clusterId()) {
             return new Bootstrap(identity, self, List.of());
         }
-        boolean knowsMembers = Identity.hasSnapshot(config.member().dataDir());
+        if (Identity.hasSnapshot(config.member().dataDir())) {
+            return new Bootstrap(identity, List.of(), List.of());
+        }
+        List<ServerUrl> peers =
+                config.cluster().initial().urlsOfOthers(config.member().name());
+        MembersClient.Cluster running = new MembersClient(config.peer()).fetch(peers, RESUME_TIMEOUT);
         return new Bootstrap(
-                identity, List.of(), knowsMembers ? List.of() : ExistingCluster.members(config, identity.clusterId()));
+                identity,
+                List.of(),
+                running != null && running.id() == identity.clusterId() ? running.members() : List.of());
+    }
+
+    /**
+     * Checks that the initial cluster lists exactly the running cluster's members, and returns the ID of the one called
+     * {@code name}.
+     */
+    private static MemberId findMemberId(String name, InitialCluster listed, List<Member> members, HostResolver hosts)
+            throws BootstrapException {
+        if (members.size() != listed.members().size()) {
+            throw mismatch(members, "member count is unequal");
+        }
+        MemberId self = null;
+        for (Member member : members) {
+            String listedName = nameOf(member, listed, hosts);
+            if (listedName == null) {
+                throw mismatch(
+                        members,
+                        "PeerURLs: no match found for existing member (" + Long.toHexString(member.getID()) + ", "
+                                + member.getPeerURLsList() + ")");
+            }
+            if (listedName.equals(name)) {
+                self = new MemberId(member.getID());
+            }
+        }
+        if (self == null) {
+            throw mismatch(members, "PeerURLs: no match found for " + name);
+        }
+        return self;
+    }
+
+    private static @Nullable String nameOf(Member member, InitialCluster listed, HostResolver hosts) {
+        try {
+            return listed.nameOf(ServerUrl.parseList(String.join(",", member.getPeerURLsList())), hosts);
+        } catch (ConfigException e) {
+            return null; // a malformed URL cannot match a configured one
+        }
+    }
+
+    private static BootstrapException mismatch(List<Member> members, String reason) {
+        List<String> known = members.stream()
+                .map(member -> Long.toHexString(member.getID()) + "=" + String.join(",", member.getPeerURLsList()))
+                .toList();
+        return new BootstrapException("error validating peerURLs " + known + ": " + reason);
     }
 }

@@ -14,8 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Waits for names that do not resolve yet, because a pod's DNS record appears only after the pod has started. All
- * lookups share one time limit. Used by the thread that starts a server.
+ * Retries names that do not resolve yet, because a pod's DNS record appears only after the pod has started. All lookups
+ * share one retry budget. Not thread-safe.
  */
 final class RetryingResolver implements HostResolver {
 
@@ -35,7 +35,10 @@ final class RetryingResolver implements HostResolver {
         return addresses;
     }
 
-    /** Waits before the next lookup of these names; false if there are none or the time is up. */
+    /**
+     * Waits for the retry interval. Returns false if nothing is unresolved, the retries are used up or the thread is
+     * interrupted.
+     */
     boolean awaitRetry(Collection<String> unresolved) {
         if (unresolved.isEmpty() || retriesLeft == 0) {
             return false;

@@ -3,10 +3,11 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * What a member has to find out before its first start: who it is, and who else is in its cluster. Purpose: one class
- * for each way to learn it, all with the same outcome, a {@link dev.nightjar.server.bootstrap.Bootstrap}. Owns no
- * thread: the one that starts the server waits here. Nothing is written. Start reading at
- * {@link dev.nightjar.server.bootstrap.FirstStart}.
+ * Determines a new member's identity and initial membership from static configuration, DNS SRV records or a discovery
+ * service. Runs on the thread that starts the server and writes nothing to disk.
+ *
+ * <p>Start reading at {@link dev.nightjar.server.bootstrap.FirstStart}, which produces a
+ * {@link dev.nightjar.server.bootstrap.Bootstrap}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.bootstrap;

@@ -10,25 +10,31 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** What the network has to know of members, and asks anew each time. Any thread; does not block. */
+/**
+ * The membership information that the peer network needs. Implementations are thread-safe and do not block; callers do
+ * not cache the results.
+ */
 public interface AddressBook {
 
-    /** Where each member of the cluster is reached; this member may be among them. */
+    /** Returns the peer URLs of each cluster member, possibly including the local one. */
     Map<MemberId, List<ServerUrl>> members();
 
-    /** Where one is reached, in the order in which to try: the same, and what it has said itself. */
+    /**
+     * Returns the URLs at which to dial a member, in order of preference: the registered ones and those it has
+     * advertised.
+     */
     List<ServerUrl> urls(MemberId member);
 
-    /** Where this member is reached, as it knows itself. */
+    /** Returns the peer URLs that the local member advertises. */
     List<ServerUrl> own();
 
-    /** A member that calls says where it is reached: the book may not know it yet, or know it wrong. */
+    /** Records the URLs that a peer advertised when it connected. The registered ones may be missing or stale. */
     void heard(MemberId member, List<ServerUrl> urls);
 
-    /** Whether a member was removed from the cluster, which is for good. */
+    /** Returns whether a member has been removed from the cluster. Removal is permanent. */
     boolean isRemoved(MemberId member);
 
-    /** The check for new connections, or null while this member is starting and must not have any. */
+    /** Returns the handshake for new connections, or null while this member is starting and must not have any. */
     default @Nullable Handshake handshake() {
         return Handshake.NONE;
     }

@@ -13,12 +13,15 @@ import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.jspecify.annotations.Nullable;
 
-/** Carries the messages of the log's engine over the network between members, which lives longer. Any thread. */
+/**
+ * Adapts the {@link PeerNetwork} to the consensus module's {@link Transport}. Closing it leaves the network open.
+ * Thread-safe.
+ */
 public final class EngineTransport implements Transport {
     private final PeerNetwork network;
 
-    /** Held for reading while a request is handed over or a short one answered, and for writing to end that. */
-    private final ReadWriteLock delivery = new ReentrantReadWriteLock();
+    /** Read-locked while a request is delivered, so that {@link #close} waits for deliveries in progress. */
+    private final ReadWriteLock deliveryLock = new ReentrantReadWriteLock();
 
     private @Nullable Receiver receiver;
 
@@ -27,36 +30,36 @@ public final class EngineTransport implements Transport {
     }
 
     @Override
-    public void start(Receiver engine) {
-        use(engine);
-        for (Lane lane : Lane.values()) {
-            network.serve(laneOf(lane), (from, request) -> receive(from, lane, request));
+    public void start(Receiver newReceiver) {
+        setReceiver(newReceiver);
+        for (Lane channel : Lane.values()) {
+            network.serve(toPeerChannel(channel), (from, request) -> receive(from, channel, request));
         }
-        network.whenEnded(engine::processEnded);
+        network.whenEnded(newReceiver::processEnded);
     }
 
-    private void use(@Nullable Receiver engine) {
-        delivery.writeLock().lock();
+    private void setReceiver(@Nullable Receiver newReceiver) {
+        deliveryLock.writeLock().lock();
         try {
-            receiver = engine;
+            receiver = newReceiver;
         } finally {
-            delivery.writeLock().unlock();
+            deliveryLock.writeLock().unlock();
         }
     }
 
-    private CompletableFuture<ByteBuffer> receive(MemberId from, Lane lane, ByteBuffer request) {
-        delivery.readLock().lock();
+    private CompletableFuture<ByteBuffer> receive(MemberId from, Lane channel, ByteBuffer request) {
+        deliveryLock.readLock().lock();
         try {
             return receiver == null
-                    ? CompletableFuture.failedFuture(new IllegalStateException("the log is closed"))
-                    : receiver.receive(from, lane, request);
+                    ? CompletableFuture.failedFuture(new IllegalStateException("the Raft transport is closed"))
+                    : receiver.receive(from, channel, request);
         } finally {
-            delivery.readLock().unlock();
+            deliveryLock.readLock().unlock();
         }
     }
 
-    private static PeerLane laneOf(Lane lane) {
-        return switch (lane) {
+    private static PeerLane toPeerChannel(Lane channel) {
+        return switch (channel) {
             case LOG -> PeerLane.LOG;
             case CONTROL -> PeerLane.CONTROL;
             case FILES -> PeerLane.FILES;
@@ -64,12 +67,12 @@ public final class EngineTransport implements Transport {
     }
 
     @Override
-    public CompletableFuture<ByteBuffer> send(MemberId target, Lane lane, ByteBuffer request, Duration timeout) {
-        return network.send(target, laneOf(lane), request, timeout);
+    public CompletableFuture<ByteBuffer> send(MemberId target, Lane channel, ByteBuffer request, Duration timeout) {
+        return network.send(target, toPeerChannel(channel), request, timeout);
     }
 
     @Override
     public void close() {
-        use(null);
+        setReceiver(null);
     }
 }

@@ -11,7 +11,7 @@ import java.util.concurrent.CompletableFuture;
 /** The check that both ends of a peer connection make before any request. Called on event loops; must not block. */
 public interface Handshake {
 
-    /** Accepts every peer, and looks like an earlier version to it. */
+    /** Accepts every peer, and appears to it as a version without a handshake. */
     Handshake NONE = new Handshake() {
         @Override
         public ByteBuffer hello() {
@@ -24,13 +24,13 @@ public interface Handshake {
         }
     };
 
-    /** The bytes to send to the other end; a few kilobytes at most. */
+    /** Returns the payload to send to the peer; a few kilobytes at most. */
     ByteBuffer hello();
 
     /**
-     * Checks the other end.
+     * Verifies the peer.
      *
-     * @param hello what it sent; empty if it runs a version without this check
+     * @param hello the peer's payload; empty if it runs a version without a handshake
      * @param confirmed whether the peer was reached at its own address and has accepted this member's hello
      * @return completes when the connection may be used
      * @throws PeerException if the connection must not be used

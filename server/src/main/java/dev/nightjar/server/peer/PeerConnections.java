@@ -16,6 +16,7 @@ import java.time.Duration;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
@@ -25,169 +26,181 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * The network between members over their peer ports. Any thread.
+ * The {@link PeerNetwork} over HTTP/2, with one connection for each member and channel. Thread-safe.
  *
  * <pre>
- * send --> PeerLink, one for each member and lane == HTTP/2 stream ==> the other's port --> LaneService --> handler
+ * send --> PeerLink == HTTP/2 stream ==> remote peer port --> ChannelService --> handler
  * </pre>
  *
- * <p>The lane for what is urgent is kept open to every member, so that nobody has to connect first when a leader is
- * gone, and so that it is known who can be reached. The others are opened when they are first needed.
+ * <p>The control channel to every member is kept open, so that an election does not wait for a connection and its state
+ * shows which members are reachable. The other channels connect on first use.
  */
 public final class PeerConnections implements PeerNetwork {
 
-    /** How often it is seen to that there is a connection to every member, and none of those that were removed. */
-    private static final long CARE_MILLIS = 500;
+    /** The interval at which missing control connections are opened and those of removed members are closed. */
+    private static final long RECONCILE_INTERVAL_MILLIS = 500;
 
-    /** On one connection to the port: members make one there, and people who look at its pages few. */
-    private static final int MOST_CALLS = 100;
+    /** Concurrent calls per inbound connection. A member makes one, and an HTTP client a few. */
+    private static final int MAX_CALLS_PER_CONNECTION = 100;
 
     private final MemberId self;
-    private final AddressBook book;
+    private final AddressBook addressBook;
     private final EventLoops loops;
-    private final Duration pings;
+    private final Duration pingInterval;
     private final PeerDialer dialer;
     private final PeerObserver observer;
-    private final Map<PeerLane, LaneService> services = new EnumMap<>(PeerLane.class);
-    private final Map<Line, PeerLink> links = new ConcurrentHashMap<>();
-    private final Future<?> care;
+    private final Map<PeerLane, ChannelService> services = new EnumMap<>(PeerLane.class);
+    private final Map<LinkKey, PeerLink> links = new ConcurrentHashMap<>();
+    private final Future<?> reconcileTask;
     private volatile boolean closed;
-    private volatile boolean expelled;
-    private volatile Consumer<MemberId> endListener = _ -> {};
+    private volatile boolean localMemberRemoved;
+    private volatile Consumer<MemberId> exitListener = _ -> {};
 
-    private final PeerLink.Findings findings = new PeerLink.Findings() {
+    private final PeerLink.Listener linkListener = new PeerLink.Listener() {
         @Override
-        public void expelled() {
-            expelled = true;
+        public void localMemberRemoved() {
+            localMemberRemoved = true;
         }
 
         @Override
-        public void ended(MemberId member) {
-            endListener.accept(member);
+        public void onPeerExited(MemberId member) {
+            exitListener.accept(member);
         }
     };
 
-    private record Line(MemberId member, PeerLane lane) {}
+    private record LinkKey(MemberId member, PeerLane channel) {}
 
     /**
-     * @param clusterId of the one that all members have to belong to
-     * @param silence a member of which nothing is heard for so long is taken for dead
-     * @param lookups runs the search for the addresses of host names, which blocks
-     * @param tls what is spoken where a URL asks for it, for each connection anew
+     * Creates the network and starts connecting to the members in {@code addressBook}.
+     *
+     * @param clusterId the cluster that peers must belong to
+     * @param deadPeerTimeout how long a peer may be silent before its connection is considered dead
+     * @param lookupExecutor runs blocking DNS lookups
+     * @param tls supplies the TLS context for each new connection to a secure URL
      */
     public PeerConnections(
             long clusterId,
             MemberId self,
-            AddressBook book,
+            AddressBook addressBook,
             EventLoops loops,
-            Duration silence,
-            Executor lookups,
+            Duration deadPeerTimeout,
+            Executor lookupExecutor,
             Supplier<SslContext> tls,
             PeerObserver observer) {
         this.self = self;
-        this.book = book;
+        this.addressBook = addressBook;
         this.loops = loops;
         this.observer = observer;
-        // Not dividedBy: it asks BigDecimal, which takes 30 ms when it is first used.
-        this.pings = Duration.ofMillis(silence.toMillis() / 2);
-        var client =
-                new StreamClient(loops, lookups, new StreamClient.Limits(PeerFrames.MAX_MESSAGE_BYTES, silence, pings));
-        for (PeerLane lane : PeerLane.values()) {
-            services.put(lane, new LaneService(clusterId, self, book, observer));
+        // Duration.dividedBy initializes BigDecimal, which would add 30 ms to startup.
+        this.pingInterval = Duration.ofMillis(deadPeerTimeout.toMillis() / 2);
+        var client = new StreamClient(
+                loops,
+                lookupExecutor,
+                new StreamClient.Limits(PeerProtocol.MAX_MESSAGE_BYTES, deadPeerTimeout, pingInterval));
+        for (PeerLane channel : PeerLane.values()) {
+            services.put(channel, new ChannelService(clusterId, self, addressBook, observer));
         }
-        dialer = new PeerDialer(new Caller(clusterId, self), book, client, tls, service(PeerLane.CONTROL)::addressOf);
-        care = loops.all().getFirst().scheduleAtFixedRate(this::tend, 0, CARE_MILLIS, TimeUnit.MILLISECONDS);
+        dialer = new PeerDialer(
+                new PeerProtocol.Sender(clusterId, self),
+                addressBook,
+                client,
+                tls,
+                service(PeerLane.CONTROL)::addressOf);
+        reconcileTask = loops.all()
+                .getFirst()
+                .scheduleAtFixedRate(this::reconcile, 0, RECONCILE_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /**
-     * Lets a port answer other members, and sets its limits accordingly.
+     * Registers the channels on a peer port and sets its limits.
      *
-     * @param mostConnections of members and of whoever else comes there
+     * @param maxConnections the limit on inbound connections, from members and HTTP clients together
      */
-    public WireServer.Builder serveOn(WireServer.Builder port, int mostConnections) {
-        WireLimits usual = WireLimits.defaults();
+    public WireServer.Builder serveOn(WireServer.Builder port, int maxConnections) {
+        WireLimits defaults = WireLimits.defaults();
         port.limits(new WireLimits(
-                PeerFrames.MAX_MESSAGE_BYTES,
-                usual.maxHeaderListBytes(),
-                MOST_CALLS,
-                Math.min(mostConnections, usual.maxConnections()),
+                PeerProtocol.MAX_MESSAGE_BYTES,
+                defaults.maxHeaderListBytes(),
+                MAX_CALLS_PER_CONNECTION,
+                Math.min(maxConnections, defaults.maxConnections()),
                 Duration.ZERO,
-                pings,
-                pings,
-                usual.streamQueueBytes(),
-                usual.unreadBytes()));
-        services.forEach((lane, service) -> port.raw(PeerDialer.method(lane), service));
+                pingInterval,
+                pingInterval,
+                defaults.streamQueueBytes(),
+                defaults.unreadBytes()));
+        services.forEach((channel, service) -> port.raw(PeerProtocol.methodName(channel), service));
         return port;
     }
 
-    private void tend() {
-        for (MemberId member : book.members().keySet()) {
+    private void reconcile() {
+        for (MemberId member : addressBook.members().keySet()) {
             if (!member.equals(self)) {
                 link(member, PeerLane.CONTROL).open();
             }
         }
-        services.values().forEach(LaneService::expelRemoved);
-        links.forEach((line, link) -> {
-            if (book.urls(line.member()).isEmpty() && links.remove(line, link)) {
+        services.values().forEach(ChannelService::rejectRemovedMembers);
+        links.forEach((key, link) -> {
+            if (addressBook.urls(key.member()).isEmpty() && links.remove(key, link)) {
                 link.close();
             }
         });
     }
 
-    private PeerLink link(MemberId member, PeerLane lane) {
-        return links.computeIfAbsent(new Line(member, lane), line -> {
-            // A member's files keep another loop busy than what is urgent.
-            List<EventLoop> all = loops.all();
-            int loop = member.hashCode() + (lane == PeerLane.FILES ? 1 : 0);
+    private PeerLink link(MemberId member, PeerLane channel) {
+        return links.computeIfAbsent(new LinkKey(member, channel), key -> {
+            // Keep snapshot traffic off the event loop that serves the member's latency-sensitive channels.
+            List<EventLoop> eventLoops = loops.all();
+            int loop = member.hashCode() + (channel == PeerLane.FILES ? 1 : 0);
             return new PeerLink(
-                    dialer, member, lane, all.get(Math.floorMod(loop, all.size())), observer.with(member), findings);
+                    dialer,
+                    member,
+                    channel,
+                    eventLoops.get(Math.floorMod(loop, eventLoops.size())),
+                    observer.with(member),
+                    linkListener);
         });
     }
 
     @Override
-    public CompletableFuture<ByteBuffer> send(MemberId target, PeerLane lane, ByteBuffer request, Duration timeout) {
+    public CompletableFuture<ByteBuffer> send(MemberId target, PeerLane channel, ByteBuffer request, Duration timeout) {
         return closed
                 ? PeerLink.unreachable("the network is closed")
-                : link(target, lane).send(request, timeout);
+                : link(target, channel).send(request, timeout);
     }
 
     @Override
-    public void serve(PeerLane lane, PeerHandler handler) {
-        service(lane).use(handler);
+    public void serve(PeerLane channel, PeerHandler handler) {
+        service(channel).setHandler(handler);
     }
 
-    private LaneService service(PeerLane lane) {
-        LaneService service = services.get(lane);
-        if (service == null) {
-            throw new IllegalStateException("every lane has a service");
-        }
-        return service;
+    private ChannelService service(PeerLane channel) {
+        return Objects.requireNonNull(services.get(channel));
     }
 
     @Override
     public long connectedSinceNanos(MemberId member) {
-        PeerLink link = links.get(new Line(member, PeerLane.CONTROL));
+        PeerLink link = links.get(new LinkKey(member, PeerLane.CONTROL));
         return link == null ? 0 : link.openSinceNanos();
     }
 
     @Override
     public void whenEnded(Consumer<MemberId> listener) {
-        endListener = listener;
+        exitListener = listener;
     }
 
     @Override
     public boolean isExpelled() {
-        return expelled;
+        return localMemberRemoved;
     }
 
     @Override
     public void close() {
         closed = true;
-        care.cancel(false);
-        services.values().forEach(LaneService::close);
+        reconcileTask.cancel(false);
+        services.values().forEach(ChannelService::close);
         links.values().forEach(PeerLink::close);
         for (EventLoop loop : loops.all()) {
-            // A handler that was called before is done after this.
+            // Wait for handlers that are still running on the event loop.
             if (!loop.inEventLoop() && !loop.isShuttingDown()) {
                 loop.submit(() -> {}).awaitUninterruptibly();
             }

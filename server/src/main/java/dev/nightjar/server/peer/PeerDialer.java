@@ -16,39 +16,32 @@ import java.net.InetSocketAddress;
 import java.net.NoRouteToHostException;
 import java.net.SocketAddress;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Opens streams to members, wherever the address book has them at that moment. Called on the loops.
+ * Opens streams to members at their current addresses in the address book. Called on event loops.
  *
- * @param self who calls
- * @param inboundAddresses where a member's own connection to this one comes from, if it has one
+ * @param self the identity that is presented to peers
+ * @param inboundAddresses returns the source address of a member's connection to this one, if it has one
  */
 record PeerDialer(
-        Caller self,
-        AddressBook book,
+        PeerProtocol.Sender self,
+        AddressBook addressBook,
         StreamClient client,
         Supplier<SslContext> tls,
         Function<MemberId, Optional<InetAddress>> inboundAddresses) {
 
-    /** The name of a lane's method. */
-    static String method(PeerLane lane) {
-        return "nightjar.Peer/" + lane.name().charAt(0)
-                + lane.name().substring(1).toLowerCase(Locale.ROOT);
-    }
-
     /**
      * Opens a stream.
      *
-     * @param attempt of a member's addresses, each has its turn
-     * @throws NoRouteToHostException if the member has none
+     * @param attempt the number of consecutive failures, which rotates through the member's addresses
+     * @throws NoRouteToHostException if the member has no known address
      */
-    ClientStream dial(MemberId target, PeerLane lane, int attempt, EventLoop loop, ClientStream.Listener listener)
+    ClientStream dial(MemberId target, PeerLane channel, int attempt, EventLoop loop, ClientStream.Listener listener)
             throws NoRouteToHostException {
-        List<ServerUrl> urls = book.urls(target);
+        List<ServerUrl> urls = addressBook.urls(target);
         if (urls.isEmpty()) {
             throw new NoRouteToHostException("no address of member " + target + " is known");
         }
@@ -60,17 +53,29 @@ record PeerDialer(
         // behind NAT another server may accept connections there.
         int round = attempt / urls.size();
         InetAddress fallback = round % 2 == 1 ? inboundAddresses.apply(target).orElse(null) : null;
-        var place = new StreamClient.Target(
-                address, method(lane), url.scheme().secure() ? tls.get() : null, round / 2, fallback);
+        var endpoint = new StreamClient.Target(
+                address,
+                PeerProtocol.methodName(channel),
+                url.scheme().secure() ? tls.get() : null,
+                round / 2,
+                fallback);
         return client.open(
-                loop, place, self.headers(target, book.own(), handshake().hello()), listener);
+                loop,
+                endpoint,
+                PeerProtocol.headers(
+                        self, target, addressBook.own(), handshake().hello()),
+                listener);
     }
 
-    /** @throws IllegalStateException while this member is starting */
+    /**
+     * Returns the current handshake.
+     *
+     * @throws IllegalStateException while this member is starting
+     */
     Handshake handshake() {
-        Handshake handshake = book.handshake();
+        Handshake handshake = addressBook.handshake();
         if (handshake == null) {
-            throw new IllegalStateException(LaneService.STARTING);
+            throw new IllegalStateException(PeerProtocol.MEMBER_STARTING);
         }
         return handshake;
     }

@@ -6,19 +6,19 @@ package dev.nightjar.server.peer;
 
 import org.jspecify.annotations.Nullable;
 
-/** A request to another member was not answered. */
+/** A request to a peer failed. */
 public final class PeerException extends Exception {
     private static final long serialVersionUID = 1;
 
     private final Reason reason;
 
-    /** What is known of the request. */
+    /** How far the request got. */
     public enum Reason {
-        /** It has not left this member. */
+        /** The request was not sent. */
         UNREACHABLE,
-        /** It may have arrived, and may have been carried out. */
+        /** The request was sent, but there was no response. It may have been executed. */
         LOST,
-        /** The other member has refused it, as the message tells. */
+        /** The peer rejected the request; the message gives the reason. */
         REFUSED
     }
 

@@ -4,18 +4,22 @@
  */
 package dev.nightjar.server.peer;
 
-/** Kinds of requests between members that must not hold one another up; each has a connection of its own. */
+/**
+ * The classes of peer traffic. Each has its own connection, which avoids head-of-line blocking between them.
+ *
+ * <p>The constants' names are part of the wire protocol.
+ */
 public enum PeerLane {
-    /** Entries of the log and commit notifications. */
+    /** Raft log entries and commit notifications. */
     LOG,
-    /** Votes, heartbeats and read barriers: small and urgent. */
+    /** Votes, heartbeats and ReadIndex requests, which are small and latency-sensitive. */
     CONTROL,
-    /** Pieces of snapshot files. */
+    /** Raft snapshot transfers. */
     FILES,
-    /** Writes for the leader to put into the log. */
+    /** Client writes that are forwarded to the leader. */
     WRITES,
-    /** The same for lease, alarm and membership commands, which must not wait behind clients' writes. */
+    /** Forwarded lease, alarm and membership commands, which must not queue behind client writes. */
     URGENT,
-    /** What members ask each other now and then: versions, hashes, whether a learner may vote. */
+    /** Infrequent requests; see {@link PeerQueries}. */
     QUERIES
 }

@@ -29,39 +29,39 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The requests to one member on one lane, and the connection on which they travel. Owned by its loop; any thread may
- * send.
+ * The outbound connection to one member on one channel, with its pending requests. The package-private methods are
+ * thread-safe; the state is confined to the event loop.
  *
  * <pre>
- * CLOSED -- a request, or open() --> OPENING -- accepted --> OPEN
- *    ^------------- refused, broken ----'----------------------'
+ * CLOSED -- send() or open() --> OPENING -- handshake done --> OPEN
+ *    ^------------ rejected or broken --'------------------------'
  * </pre>
  *
- * <p>After each failure in a row there is a longer pause, in which requests fail at once.
+ * <p>Reconnects use exponential backoff, during which requests fail immediately.
  */
 final class PeerLink implements ClientStream.Listener {
 
-    /** Several times what the log's engine has under way. */
+    /** The limit on pending requests; several times what JRaft keeps in flight. */
     static final int MAX_REQUESTS = 1024;
 
-    /** What may wait for the network before one more request is taken, however large. */
+    /** New requests are rejected while more than this is waiting to be written. One request may overshoot it. */
     static final long MAX_UNSENT_BYTES = 64L << 20;
 
-    private static final long FIRST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
+    private static final long MIN_BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
 
-    /** Shorter than any time in which a new leader is elected. */
-    private static final long LONGEST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
+    /** Shorter than any realistic election timeout. */
+    private static final long MAX_BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
 
-    /** After so many in a row it is up to others to ask for a connection. */
-    private static final int OWN_ATTEMPTS = 5;
+    /** After this many consecutive failures, the link reconnects only on demand. */
+    private static final int MAX_EXIT_PROBES = 5;
 
-    /** Is told, on the loop, what only a connection shows. */
-    interface Findings {
-        /** The other member says that this one was removed. */
-        void expelled();
+    /** Receives what the connection reveals about the membership. Called on the event loop. */
+    interface Listener {
+        /** Called when the peer reports that the local member has been removed from the cluster. */
+        void localMemberRemoved();
 
-        /** The other member's process has ended. */
-        void ended(MemberId member);
+        /** Called when the peer's process has exited. */
+        void onPeerExited(MemberId member);
     }
 
     private enum State {
@@ -70,11 +70,10 @@ final class PeerLink implements ClientStream.Listener {
         OPEN
     }
 
-    /** A request under way. */
     private static final class Request {
         final ByteBuffer body;
         final int bytes;
-        final CompletableFuture<ByteBuffer> answer = new CompletableFuture<>();
+        final CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
 
         @Nullable
         Future<?> deadline;
@@ -83,95 +82,95 @@ final class PeerLink implements ClientStream.Listener {
 
         Request(ByteBuffer body) {
             this.body = body;
-            bytes = PeerFrames.requestBytes(body);
+            bytes = PeerProtocol.requestBytes(body);
         }
     }
 
     private final PeerDialer dialer;
     private final MemberId target;
-    private final PeerLane lane;
+    private final PeerLane channel;
     private final EventLoop loop;
     private final PeerObserver.Traffic traffic;
     private final PeerStatus status;
-    private final Findings findings;
-    private final AtomicInteger unanswered = new AtomicInteger();
+    private final Listener listener;
+    private final AtomicInteger pendingRequests = new AtomicInteger();
     private final AtomicLong unsentBytes = new AtomicLong();
 
-    /** By number, in the order in which they were sent. */
+    /** Pending requests by ID, in submission order. */
     private final Map<Long, Request> requests = new LinkedHashMap<>();
 
     private State state = State.CLOSED;
     private @Nullable ClientStream stream;
-    private long lastNumber;
-    private int failures;
-    private long pauseEndNanos = System.nanoTime();
-    private PeerException failure = new PeerException(Reason.UNREACHABLE, "not connected yet", null);
-    private boolean ended;
+    private long lastRequestId;
+    private int consecutiveFailures;
+    private long backoffEndNanos = System.nanoTime();
+    private PeerException lastFailure = new PeerException(Reason.UNREACHABLE, "not connected yet", null);
+    private boolean closedPermanently;
 
-    /** There was a connection, and it is not known why it broke. */
-    private boolean missing;
+    /** Set once the control channel has connected, until a refused connection shows that the peer has exited. */
+    private boolean detectingExit;
 
     PeerLink(
             PeerDialer dialer,
             MemberId target,
-            PeerLane lane,
+            PeerLane channel,
             EventLoop loop,
             PeerObserver.Traffic traffic,
-            Findings findings) {
+            Listener listener) {
         this.traffic = traffic;
-        this.findings = findings;
+        this.listener = listener;
         this.dialer = dialer;
         this.target = target;
-        this.lane = lane;
+        this.channel = channel;
         this.loop = loop;
-        status = new PeerStatus(target, lane, traffic);
+        status = new PeerStatus(target, channel, traffic);
     }
 
-    // ---- any thread ----
+    // ---- called on any thread ----
 
     long openSinceNanos() {
-        return status.sinceNanos();
+        return status.activeSinceNanos();
     }
 
     CompletableFuture<ByteBuffer> send(ByteBuffer body, Duration timeout) {
         if (body.remaining() > Transport.MAX_MESSAGE_BYTES) {
             return unreachable("a request of " + body.remaining() + " bytes is too large");
         }
-        if (unanswered.incrementAndGet() > MAX_REQUESTS || unsentBytes.get() > MAX_UNSENT_BYTES) {
-            unanswered.decrementAndGet();
+        if (pendingRequests.incrementAndGet() > MAX_REQUESTS || unsentBytes.get() > MAX_UNSENT_BYTES) {
+            pendingRequests.decrementAndGet();
             traffic.sendFailed();
-            status.overloaded();
-            return unreachable("too many requests to member " + target + " are under way");
+            status.logOverload();
+            return unreachable("too many requests to member " + target + " are pending");
         }
         var request = new Request(body);
         unsentBytes.addAndGet(request.bytes);
         try {
-            loop.execute(() -> begin(request, timeout));
+            loop.execute(() -> enqueue(request, timeout));
         } catch (RejectedExecutionException e) {
             return unreachable("the network is closed");
         }
-        return request.answer;
+        return request.response;
     }
 
     static CompletableFuture<ByteBuffer> unreachable(String reason) {
         return CompletableFuture.failedFuture(new PeerException(Reason.UNREACHABLE, reason, null));
     }
 
-    /** Sees to it that there is a connection soon. */
+    /** Connects asynchronously, unless the link is already connected or is backing off. */
     void open() {
         loop.execute(() -> {
-            status.tell();
+            status.logState();
             dialIfClosed();
         });
     }
 
-    /** Ends the connection for good. */
+    /** Closes the link permanently. */
     void close() {
         if (loop.isShuttingDown()) {
             return;
         }
         loop.execute(() -> {
-            ended = true;
+            closedPermanently = true;
             ClientStream current = stream;
             if (current != null) {
                 current.close();
@@ -179,17 +178,17 @@ final class PeerLink implements ClientStream.Listener {
         });
     }
 
-    // ---- the loop ----
+    // ---- called on the event loop ----
 
-    private void begin(Request request, Duration timeout) {
-        long number = ++lastNumber;
-        requests.put(number, request);
-        request.deadline = loop.schedule(() -> expire(number), timeout.toNanos(), TimeUnit.NANOSECONDS);
+    private void enqueue(Request request, Duration timeout) {
+        long id = ++lastRequestId;
+        requests.put(id, request);
+        request.deadline = loop.schedule(() -> expire(id), timeout.toNanos(), TimeUnit.NANOSECONDS);
         switch (state) {
-            case OPEN -> write(number, request);
-            case OPENING -> {} // goes out when the other side has accepted
+            case OPEN -> write(id, request);
+            case OPENING -> {} // written by activate()
             case CLOSED -> {
-                if (mayDial()) {
+                if (canDial()) {
                     dial();
                 } else {
                     failAll();
@@ -198,12 +197,12 @@ final class PeerLink implements ClientStream.Listener {
         }
     }
 
-    private boolean mayDial() {
-        return !ended && System.nanoTime() - pauseEndNanos >= 0;
+    private boolean canDial() {
+        return !closedPermanently && System.nanoTime() - backoffEndNanos >= 0;
     }
 
     private void dialIfClosed() {
-        if (state == State.CLOSED && mayDial()) {
+        if (state == State.CLOSED && canDial()) {
             dial();
         }
     }
@@ -211,18 +210,18 @@ final class PeerLink implements ClientStream.Listener {
     private void dial() {
         state = State.OPENING;
         try {
-            stream = dialer.dial(target, lane, failures, loop, this);
-        } catch (NoRouteToHostException | RuntimeException e) { // also where TLS is asked for and there is none
+            stream = dialer.dial(target, channel, consecutiveFailures, loop, this);
+        } catch (NoRouteToHostException | RuntimeException e) { // e.g. a secure URL without a TLS configuration
             onClosed(Status.UNAVAILABLE.withDescription(e.getMessage()));
         }
     }
 
-    private void write(long number, Request request) {
+    private void write(long id, Request request) {
         ClientStream current = stream;
         if (current != null) {
             request.sent = true;
             traffic.sent(request.bytes);
-            current.send(PeerFrames.request(number, request.body));
+            current.send(PeerProtocol.request(id, request.body));
         }
     }
 
@@ -233,7 +232,7 @@ final class PeerLink implements ClientStream.Listener {
 
     @Override
     public void onRoundTrip(long nanos) {
-        if (lane == PeerLane.CONTROL) { // on the others pings wait behind what is large
+        if (channel == PeerLane.CONTROL) { // on other channels, pings queue behind large messages
             traffic.roundTrip(nanos);
         }
     }
@@ -241,25 +240,25 @@ final class PeerLink implements ClientStream.Listener {
     @Override
     public void onMessage(ByteBuf message) {
         traffic.received(message.readableBytes());
-        long number = message.readLong();
-        byte outcome = message.readByte();
+        long id = message.readLong();
+        byte responseStatus = message.readByte();
         if (state == State.OPENING) {
             if (message.readableBytes() >= Long.BYTES) {
-                status.compareClocks(message.readLong());
+                status.checkClockDrift(message.readLong());
             }
-            verify(ByteBuffer.wrap(ByteBufUtil.getBytes(message)), outcome == PeerFrames.ANSWERED);
+            verify(ByteBuffer.wrap(ByteBufUtil.getBytes(message)), responseStatus == PeerProtocol.OK);
             return;
         }
-        Request request = requests.remove(number);
+        Request request = requests.remove(id);
         if (request == null) {
-            return; // its time was over
+            return; // the request has timed out
         }
-        settle(request);
-        if (outcome == PeerFrames.ANSWERED) {
-            request.answer.complete(ByteBuffer.wrap(ByteBufUtil.getBytes(message)));
+        release(request);
+        if (responseStatus == PeerProtocol.OK) {
+            request.response.complete(ByteBuffer.wrap(ByteBufUtil.getBytes(message)));
         } else {
             String reason = message.toString(StandardCharsets.UTF_8);
-            request.answer.completeExceptionally(new PeerException(Reason.REFUSED, reason, null));
+            request.response.completeExceptionally(new PeerException(Reason.REFUSED, reason, null));
         }
     }
 
@@ -270,7 +269,7 @@ final class PeerLink implements ClientStream.Listener {
         }
         try {
             CompletableFuture<Void> verified = dialer.handshake().verify(target, hello, accepted);
-            if (accepted) { // otherwise the peer ends the stream with its reason
+            if (accepted) { // otherwise the peer closes the stream with the reason
                 var _ = verified.thenRunAsync(() -> activate(current), loop);
             }
         } catch (PeerException e) {
@@ -284,79 +283,75 @@ final class PeerLink implements ClientStream.Listener {
             return;
         }
         state = State.OPEN;
-        failures = 0;
-        missing = lane == PeerLane.CONTROL; // one lane is enough to find that out
+        consecutiveFailures = 0;
+        detectingExit = channel == PeerLane.CONTROL; // one channel is enough to detect an exit
         status.activate();
-        // A copy, as a write may find that the connection has just broken.
-        List.copyOf(requests.entrySet()).forEach(waiting -> write(waiting.getKey(), waiting.getValue()));
+        // Iterate over a copy: a write may fail and close the link.
+        List.copyOf(requests.entrySet()).forEach(entry -> write(entry.getKey(), entry.getValue()));
     }
 
     @Override
     public void onClosed(Status reason) {
         String text = text(reason);
         boolean refused = reason.getCode() == Status.Code.FAILED_PRECONDITION;
-        failure = new PeerException(refused ? Reason.REFUSED : Reason.UNREACHABLE, text, reason.getCause());
+        lastFailure = new PeerException(refused ? Reason.REFUSED : Reason.UNREACHABLE, text, reason.getCause());
         state = State.CLOSED;
         stream = null;
-        long pause = Math.min(LONGEST_PAUSE_NANOS, FIRST_PAUSE_NANOS << Math.min(failures, 10));
-        pauseEndNanos = System.nanoTime() + pause;
-        failures++;
-        if (refused && text.equals(LaneService.REMOVED)) {
-            findings.expelled();
+        long backoffNanos = Math.min(MAX_BACKOFF_NANOS, MIN_BACKOFF_NANOS << Math.min(consecutiveFailures, 10));
+        backoffEndNanos = System.nanoTime() + backoffNanos;
+        consecutiveFailures++;
+        if (refused && text.equals(PeerProtocol.MEMBER_REMOVED)) {
+            listener.localMemberRemoved();
         }
-        lookFor(text, pause);
-        if (!ended) {
+        detectExit(text, backoffNanos);
+        if (!closedPermanently) {
             status.deactivate(text);
         }
         failAll();
     }
 
     /**
-     * Finds out soon after a connection broke whether that member's process has ended, as a leader's place is free
-     * then: its port refuses, while a machine or a network that is down gives no answer.
+     * Reconnects promptly after a disconnect to find out whether the peer's process has exited, which allows an early
+     * election. The port of an exited process refuses connections, whereas a failed host or network times out.
      */
-    private void lookFor(String error, long pauseNanos) {
-        if (missing && error.contains("Connection refused")) {
-            missing = false;
-            findings.ended(target);
-        } else if (missing && failures < OWN_ATTEMPTS && !ended) {
-            var _ = loop.schedule(this::dialIfClosed, pauseNanos, TimeUnit.NANOSECONDS);
+    private void detectExit(String error, long backoffNanos) {
+        if (detectingExit && error.contains("Connection refused")) {
+            detectingExit = false;
+            listener.onPeerExited(target);
+        } else if (detectingExit && consecutiveFailures < MAX_EXIT_PROBES && !closedPermanently) {
+            var _ = loop.schedule(this::dialIfClosed, backoffNanos, TimeUnit.NANOSECONDS);
         }
     }
 
-    /** TLS libraries have names of their own for what etcd's users look for in the log. */
+    /** Returns the error text, with the TLS provider's bad-certificate alert mapped to the message that etcd logs. */
     private static String text(Status reason) {
         String text = String.valueOf(reason.getDescription());
         return text.toLowerCase(Locale.ROOT).contains("bad_certificate") ? "remote error: tls: bad certificate" : text;
     }
 
-    private void expire(long number) {
-        Request request = requests.remove(number);
+    private void expire(long id) {
+        Request request = requests.remove(id);
         if (request != null) {
-            fail(
-                    request,
-                    new PeerException(Reason.UNREACHABLE, "no connection to member " + target + " in time", null));
+            fail(request, new PeerException(Reason.UNREACHABLE, "timed out connecting to member " + target, null));
         }
     }
 
     private void failAll() {
-        List<Request> all = List.copyOf(requests.values());
+        List<Request> pending = List.copyOf(requests.values());
         requests.clear();
-        all.forEach(request -> fail(request, failure));
+        pending.forEach(request -> fail(request, lastFailure));
     }
 
-    /** @param unsent what is told if the request has not left */
-    private void fail(Request request, PeerException unsent) {
-        settle(request);
+    /** Fails a request with {@code cause} if it was never written, and as {@link Reason#LOST} otherwise. */
+    private void fail(Request request, PeerException cause) {
+        release(request);
         traffic.sendFailed();
-        request.answer.completeExceptionally(
-                request.sent
-                        ? new PeerException(Reason.LOST, "member " + target + " has not answered", unsent)
-                        : unsent);
+        request.response.completeExceptionally(
+                request.sent ? new PeerException(Reason.LOST, "no response from member " + target, cause) : cause);
     }
 
-    private void settle(Request request) {
-        unanswered.decrementAndGet();
+    private void release(Request request) {
+        pendingRequests.decrementAndGet();
         if (!request.sent) {
             unsentBytes.addAndGet(-request.bytes);
         }

@@ -10,21 +10,21 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** Requests between members. Any thread; nothing blocks but {@link #close}. */
+/** Request-response messaging between cluster members. Thread-safe; only {@link #close} blocks. */
 public interface PeerNetwork extends AutoCloseable {
 
-    /** The network of a member that has no others. */
+    /** Returns a network on which every request fails, for a member without peers. */
     static PeerNetwork none() {
         return new PeerNetwork() {
             @Override
             public CompletableFuture<ByteBuffer> send(
-                    MemberId target, PeerLane lane, ByteBuffer request, Duration timeout) {
+                    MemberId target, PeerLane channel, ByteBuffer request, Duration timeout) {
                 return CompletableFuture.failedFuture(new PeerException(
                         PeerException.Reason.UNREACHABLE, "no network: cannot reach " + target, null));
             }
 
             @Override
-            public void serve(PeerLane lane, PeerHandler handler) {}
+            public void serve(PeerLane channel, PeerHandler handler) {}
 
             @Override
             public long connectedSinceNanos(MemberId member) {
@@ -37,45 +37,45 @@ public interface PeerNetwork extends AutoCloseable {
     }
 
     /**
-     * Sends a request. Requests to one member on one lane arrive in the order in which they were sent, or not at all.
+     * Sends a request. Requests to one member on one channel are delivered in order, but may be lost.
      *
-     * @param timeout how long the answer may take
-     * @return completes with the answer, or exceptionally with a {@link PeerException}
+     * @param timeout how long to wait for the response
+     * @return completes with the response, or exceptionally with a {@link PeerException}
      */
-    CompletableFuture<ByteBuffer> send(MemberId target, PeerLane lane, ByteBuffer request, Duration timeout);
+    CompletableFuture<ByteBuffer> send(MemberId target, PeerLane channel, ByteBuffer request, Duration timeout);
 
-    /** Sets who answers the requests of a lane; until then they are refused. */
-    void serve(PeerLane lane, PeerHandler handler);
+    /** Sets the handler for a channel. Until then, its requests are rejected. */
+    void serve(PeerLane channel, PeerHandler handler);
 
     /**
-     * Since when, on the clock of {@link System#nanoTime}, there has been a connection to a member without a break; 0
-     * if there is none.
+     * Returns the {@link System#nanoTime} at which the current connection to a member was established, or 0 if there is
+     * none.
      */
     long connectedSinceNanos(MemberId member);
 
     /**
-     * Sets who is told, at once and without being held up, that a member's process has ended: there was a connection,
-     * and now the member's port refuses them.
+     * Sets the listener that is called when a peer's process has exited: it was connected, and its port now refuses
+     * connections. The listener must not block.
      */
     default void whenEnded(Consumer<MemberId> listener) {}
 
-    /** Whether another member has said that this one was removed from the cluster. */
+    /** Returns whether a peer has reported that the local member was removed from the cluster. */
     default boolean isExpelled() {
         return false;
     }
 
-    /** Ends all connections; when this returns no handler is called any more. */
+    /** Closes all connections. No handler is called after this method returns. */
     @Override
     void close();
 
-    /** Answers the requests of a lane. */
+    /** Handles the requests of one channel. */
     @FunctionalInterface
     interface PeerHandler {
         /**
-         * Takes a request, in the order of its sender; does not block.
+         * Handles a request. Called in the sender's order; must not block.
          *
-         * @param from who sent it, as the network has made sure
-         * @return completes with the answer, or exceptionally with the reason why there is none
+         * @param from the sender, as verified by the network
+         * @return completes with the response, or exceptionally to reject the request
          */
         CompletableFuture<ByteBuffer> handle(MemberId from, ByteBuffer request);
     }

@@ -6,32 +6,32 @@ package dev.nightjar.server.peer;
 
 import dev.nightjar.consensus.MemberId;
 
-/** Is told what passes between this member and others. Called on the loops; must return at once. */
+/** Observes peer traffic for metrics. Called on event loops; must not block. */
 @FunctionalInterface
 public interface PeerObserver {
-    /** Nobody. */
+    /** Ignores all events. */
     PeerObserver NONE = member -> new Traffic() {};
 
-    /** Who is told of one member; to be kept. */
+    /** Returns the observer for one peer. Callers may cache it. */
     Traffic with(MemberId member);
 
-    /** What passes between this member and another one. */
+    /** Observes the traffic to and from one peer. */
     interface Traffic {
-        /** A message was given to the connection. */
+        /** Called when a message is written to the connection. */
         default void sent(int bytes) {}
 
         default void received(int bytes) {}
 
-        /** A request could not be sent, or was not answered. */
+        /** Called when a request could not be sent or got no response. */
         default void sendFailed() {}
 
-        /** A message was refused, or could not be read. */
+        /** Called when an inbound message was rejected or malformed. */
         default void receiveFailed() {}
 
-        /** A ping was answered. */
+        /** Called with the round-trip time of a ping. */
         default void roundTrip(long nanos) {}
 
-        /** The connection that shows whether the member is there was lost. */
+        /** Called when the control connection is lost. */
         default void disconnected() {}
     }
 }

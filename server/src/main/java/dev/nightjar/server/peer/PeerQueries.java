@@ -13,26 +13,26 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * What members ask each other now and then. All questions share a lane; the first byte of each is its topic's number.
- * Any thread.
+ * Multiplexes infrequent peer requests over one channel. The first byte of a request identifies its {@link Topic}.
+ * Thread-safe.
  */
 public final class PeerQueries {
     private final PeerNetwork network;
     private final Map<Integer, PeerHandler> handlers = new ConcurrentHashMap<>();
 
-    /** What a question is about. */
+    /** The type of a query. The numbers are part of the wire protocol. */
     public enum Topic {
-        /** Whether a learner has nearly all of the log; sent only by older versions. */
+        /** Whether a learner has caught up; sent only by older versions. */
         LEARNER(1),
-        /** The hash of the history, to be computed. */
+        /** Computes the hash of the key-value history. */
         HASH(2),
-        /** The hash that is kept of a compaction. */
+        /** The hash that was recorded for a compaction. */
         COMPACTION_HASH(3),
-        /** The version of the program. */
+        /** The server version. */
         VERSION(4),
         /** Lease renewals for the leader to append. */
         RENEWALS(5),
-        /** A removal or promotion, for the leader to carry out. */
+        /** A member removal or promotion that is forwarded to the leader. */
         VOTER_CHANGE(7),
         /** Whether the member has applied everything that was committed before the query. */
         READ_BARRIER(8),
@@ -48,27 +48,27 @@ public final class PeerQueries {
 
     public PeerQueries(PeerNetwork network) {
         this.network = network;
-        network.serve(PeerLane.QUERIES, this::answer);
+        network.serve(PeerLane.QUERIES, this::dispatch);
     }
 
-    /** Sets who answers questions of a topic; until then they are refused. */
+    /** Sets the handler for a topic. Until then, its queries are rejected. */
     public void serve(Topic topic, PeerHandler handler) {
         handlers.put(topic.number, handler);
     }
 
-    /** Asks a member; see {@link PeerNetwork#send}. */
-    public CompletableFuture<ByteBuffer> ask(MemberId member, Topic topic, ByteBuffer question, Duration timeout) {
-        ByteBuffer request = ByteBuffer.allocate(1 + question.remaining())
+    /** Sends a query; see {@link PeerNetwork#send}. */
+    public CompletableFuture<ByteBuffer> ask(MemberId member, Topic topic, ByteBuffer query, Duration timeout) {
+        ByteBuffer request = ByteBuffer.allocate(1 + query.remaining())
                 .put((byte) topic.number)
-                .put(question)
+                .put(query)
                 .flip();
         return network.send(member, PeerLane.QUERIES, request, timeout);
     }
 
-    private CompletableFuture<ByteBuffer> answer(MemberId from, ByteBuffer request) {
+    private CompletableFuture<ByteBuffer> dispatch(MemberId from, ByteBuffer request) {
         PeerHandler handler = request.hasRemaining() ? handlers.get((int) request.get()) : null;
         return handler == null
-                ? CompletableFuture.failedFuture(new IllegalArgumentException("a question that nobody answers here"))
+                ? CompletableFuture.failedFuture(new IllegalArgumentException("unknown query topic"))
                 : handler.handle(from, request);
     }
 }

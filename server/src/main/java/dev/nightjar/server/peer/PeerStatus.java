@@ -12,72 +12,75 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Whether a member is connected on a lane, and since when. Changed by the loop of the lane, read by any thread.
+ * Tracks and logs the connection state of one {@link PeerLink}, like etcd's {@code peerStatus}. Updated on the link's
+ * event loop; readable from any thread.
  *
- * <p>The log follows, but not each turn of a connection that comes and goes: a change that it was told within the last
- * minute it is told again only after that, if it is still so.
+ * <p>Logging is rate-limited so that a flapping connection cannot flood the log. A transition that was logged within
+ * the last minute is deferred, and dropped if the state changes back in the meantime.
  */
 final class PeerStatus {
     private static final Logger LOG = LoggerFactory.getLogger(PeerStatus.class);
 
-    /** What the log has instead of an error while there is a connection. */
+    /** The state while connected. Any other state is an error text. */
     private static final String ACTIVE = "active";
 
-    /** Certificates and tokens of one machine begin to be of no use on another one. */
-    private static final Duration CLOCK_TOLERANCE = Duration.ofSeconds(1);
+    /** Beyond this drift, members may disagree about the validity of certificates and tokens. */
+    private static final Duration MAX_CLOCK_DRIFT = Duration.ofSeconds(1);
 
     private final MemberId peer;
     private final PeerObserver.Traffic traffic;
-    private final RareLines lines = new RareLines(System::nanoTime);
+    private final RareLines rateLimiter = new RareLines(System::nanoTime);
 
-    /** What happens to one lane mostly happens to all, and is told once. */
-    private final boolean aloud;
+    /** Channels usually fail together, so only the control channel logs above debug level. */
+    private final boolean isControlChannel;
 
-    private String now = "";
-    private String told = "";
-    private volatile long sinceNanos;
+    private String state = "";
+    private String loggedState = "";
+    private volatile long activeSinceNanos;
 
-    PeerStatus(MemberId peer, PeerLane lane, PeerObserver.Traffic traffic) {
+    PeerStatus(MemberId peer, PeerLane channel, PeerObserver.Traffic traffic) {
         this.peer = peer;
         this.traffic = traffic;
-        aloud = lane == PeerLane.CONTROL;
+        isControlChannel = channel == PeerLane.CONTROL;
     }
 
-    long sinceNanos() {
-        return sinceNanos;
+    long activeSinceNanos() {
+        return activeSinceNanos;
     }
 
     void activate() {
-        sinceNanos = System.nanoTime() | 1; // never 0, which stands for no connection
-        now = ACTIVE;
-        tell();
+        activeSinceNanos = System.nanoTime() | 1; // never 0, which means disconnected
+        state = ACTIVE;
+        logState();
     }
 
-    /** The connection broke, or there is still none. */
+    /** Records that the connection broke or could not be established. */
     void deactivate(String error) {
-        if (sinceNanos != 0 && aloud) {
+        if (activeSinceNanos != 0 && isControlChannel) {
             traffic.disconnected();
         }
-        sinceNanos = 0;
-        now = error;
-        tell();
+        activeSinceNanos = 0;
+        state = error;
+        logState();
     }
 
-    /** Tells the log how things are, unless it knows; to be called again and again. */
-    void tell() {
-        if (now.equals(told) || !lines.mayTell(told + " > " + now)) {
+    /**
+     * Logs the current state if it differs from the last one logged. Called periodically to flush deferred transitions.
+     */
+    void logState() {
+        if (state.equals(loggedState) || !rateLimiter.mayTell(loggedState + " > " + state)) {
             return;
         }
-        boolean wasActive = told.equals(ACTIVE);
-        told = now;
-        if (now.equals(ACTIVE)) {
-            LOG.atLevel(aloud ? Level.INFO : Level.DEBUG)
+        boolean wasActive = loggedState.equals(ACTIVE);
+        loggedState = state;
+        if (state.equals(ACTIVE)) {
+            LOG.atLevel(isControlChannel ? Level.INFO : Level.DEBUG)
                     .addKeyValue("peer-id", peer.toString())
                     .log("peer became active");
         } else {
-            LOG.atLevel(aloud ? Level.WARN : Level.DEBUG)
+            LOG.atLevel(isControlChannel ? Level.WARN : Level.DEBUG)
                     .addKeyValue(wasActive ? "peer-id" : "remote-peer-id", peer.toString())
-                    .addKeyValue("error", now)
+                    .addKeyValue("error", state)
                     .log(
                             wasActive
                                     ? "peer became inactive (message send to peer failed)"
@@ -85,10 +88,10 @@ final class PeerStatus {
         }
     }
 
-    /** The member has said, a moment ago, what time it has. */
-    void compareClocks(long remoteMillis) {
+    /** Warns if the peer's wall clock, as just received in the handshake, differs too much from the local one. */
+    void checkClockDrift(long remoteMillis) {
         Duration drift = Duration.ofMillis(remoteMillis - System.currentTimeMillis());
-        if (aloud && drift.abs().compareTo(CLOCK_TOLERANCE) > 0 && lines.mayTell("clock")) {
+        if (isControlChannel && drift.abs().compareTo(MAX_CLOCK_DRIFT) > 0 && rateLimiter.mayTell("clock")) {
             LOG.atWarn()
                     .addKeyValue("remote-peer-id", peer.toString())
                     .addKeyValue("clock-drift", drift)
@@ -96,9 +99,9 @@ final class PeerStatus {
         }
     }
 
-    /** A request is given up because too many wait for the member. Any thread. */
-    void overloaded() {
-        if (lines.mayTell("overloaded")) {
+    /** Logs that a request was dropped because too many are pending. Thread-safe. */
+    void logOverload() {
+        if (rateLimiter.mayTell("overloaded")) {
             LOG.atWarn()
                     .addKeyValue("remote-peer-id", peer.toString())
                     .log("dropped a message since the sending buffer is full (overloaded network)");

@@ -29,13 +29,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(120)
 final class ExistingClusterTest {
-    private static final String OWN = "http://127.0.0.1:2";
-    private static final long OWN_ID = 0xf91ef58b1bd8aa7L;
+    private static final String LOCAL_URL = "http://127.0.0.1:2";
+    private static final long LOCAL_ID = 0xf91ef58b1bd8aa7L;
 
     private static final List<Member> MEMBERS = List.of(
             Member.newBuilder()
-                    .setID(OWN_ID)
-                    .addPeerURLs(OWN)
+                    .setID(LOCAL_ID)
+                    .addPeerURLs(LOCAL_URL)
                     .setIsLearner(true)
                     .build(),
             Member.newBuilder()
@@ -61,16 +61,16 @@ final class ExistingClusterTest {
                 "initial-cluster-state",
                 "existing",
                 "initial-advertise-peer-urls",
-                OWN,
+                LOCAL_URL,
                 "initial-cluster",
                 cluster));
         return FirstStart.learn(ServerConfig.of(flags));
     }
 
-    /** The list names the other member's page instead of the place where the member is: they are asked for it first. */
-    private Bootstrap join(HttpHandler pages) throws Exception {
-        try (PeerPage other = new PeerPage(pages, null)) {
-            return join("a=" + other.url() + ",b=" + OWN);
+    /** Joins through a peer that serves {@code handler} on an ephemeral port. */
+    private Bootstrap join(HttpHandler handler) throws Exception {
+        try (FakePeer peer = new FakePeer(handler, null)) {
+            return join("a=" + peer.url() + ",b=" + LOCAL_URL);
         }
     }
 
@@ -87,50 +87,55 @@ final class ExistingClusterTest {
     }
 
     @Test
-    void a_member_finds_its_id_by_its_urls_and_waits_to_be_taken_in() throws Exception {
+    void joining_member_finds_its_id_by_peer_url() throws Exception {
         String[] url = {""};
-        try (PeerPage other = new PeerPage(nightjarAt(url), null)) {
-            url[0] = other.url();
-            Bootstrap bootstrap = join("a=" + url[0] + ",b=" + OWN);
+        try (FakePeer peer = new FakePeer(nightjarAt(url), null)) {
+            url[0] = peer.url();
+            Bootstrap bootstrap = join("a=" + url[0] + ",b=" + LOCAL_URL);
 
             assertThat(bootstrap.identity().clusterId()).isEqualTo(0xac302df1356ac949L);
-            assertThat(bootstrap.identity().memberId().value()).isEqualTo(OWN_ID);
+            assertThat(bootstrap.identity().memberId().value()).isEqualTo(LOCAL_ID);
             assertThat(bootstrap.voters()).isEmpty();
             assertThat(bootstrap.members()).hasSize(2).first().isEqualTo(MEMBERS.getFirst());
         }
     }
 
     @Test
-    void a_member_that_was_killed_before_it_got_a_snapshot_asks_again_where_the_others_are() throws Exception {
+    void member_killed_before_its_first_snapshot_fetches_the_membership_again() throws Exception {
         Path data = Files.createDirectory(directory.resolve("data"));
         Files.writeString(data.resolve("format"), "nightjar 1\ncluster ac302df1356ac949\nmember f91ef58b1bd8aa7\n");
         String[] url = {""};
-        try (PeerPage other = new PeerPage(nightjarAt(url), null)) {
-            url[0] = other.url();
-            String cluster = "a=" + url[0] + ",b=" + OWN;
+        try (FakePeer peer = new FakePeer(nightjarAt(url), null)) {
+            url[0] = peer.url();
+            String cluster = "a=" + url[0] + ",b=" + LOCAL_URL;
             assertThat(join(cluster).members()).hasSize(2).first().isEqualTo(MEMBERS.getFirst());
 
             Files.createDirectories(data.resolve("snap/snapshot_7"));
-            assertThat(join(cluster).members()).as("the snapshot tells").isEmpty();
+            assertThat(join(cluster).members())
+                    .as("the snapshot contains the membership")
+                    .isEmpty();
         }
         Files.delete(data.resolve("snap/snapshot_7"));
-        assertThat(join("a=http://127.0.0.1:1,b=" + OWN).members())
-                .as("nobody is there")
+        assertThat(join("a=http://127.0.0.1:1,b=" + LOCAL_URL).members())
+                .as("no peer is running")
                 .isEmpty();
     }
 
     @Test
-    void a_member_may_be_found_by_a_socket_file() throws Exception {
+    void peer_is_reachable_over_a_unix_socket() throws Exception {
         String[] url = {"unix://" + directory.resolve("socket")};
         var file = new DomainSocketAddress(directory.resolve("socket").toString());
-        try (PeerPage _ = new PeerPage(nightjarAt(url), null, file)) {
-            assertThat(join("a=" + url[0] + ",b=" + OWN).identity().memberId().value())
-                    .isEqualTo(OWN_ID);
+        try (FakePeer _ = new FakePeer(nightjarAt(url), null, file)) {
+            assertThat(join("a=" + url[0] + ",b=" + LOCAL_URL)
+                            .identity()
+                            .memberId()
+                            .value())
+                    .isEqualTo(LOCAL_ID);
         }
     }
 
     @Test
-    void it_shows_its_certificate_where_that_is_asked_for() throws Exception {
+    void client_certificate_is_presented_to_a_tls_peer() throws Exception {
         X509Bundle authority = Certificates.authority("ca");
         X509Bundle certificate = Certificates.server(authority);
         flags.put(
@@ -147,35 +152,38 @@ final class ExistingClusterTest {
                         .toString());
         TlsEndpoint tls = TlsEndpoint.open(ServerConfig.of(flags).peer().tls(), TlsEndpoint.Side.PEER);
         String[] url = {""};
-        try (PeerPage other = new PeerPage(nightjarAt(url), tls)) {
-            url[0] = other.url();
-            assertThat(join("a=" + url[0] + ",b=" + OWN).identity().memberId().value())
-                    .isEqualTo(OWN_ID);
+        try (FakePeer peer = new FakePeer(nightjarAt(url), tls)) {
+            url[0] = peer.url();
+            assertThat(join("a=" + url[0] + ",b=" + LOCAL_URL)
+                            .identity()
+                            .memberId()
+                            .value())
+                    .isEqualTo(LOCAL_ID);
 
             flags.remove("peer-trusted-ca-file");
-            assertThatThrownBy(() -> join("a=" + url[0] + ",b=" + OWN))
+            assertThatThrownBy(() -> join("a=" + url[0] + ",b=" + LOCAL_URL))
                     .hasMessageContaining("could not retrieve cluster information from the given URLs");
         }
     }
 
     @Test
-    void a_list_with_other_members_than_the_cluster_is_refused() {
+    void initial_cluster_must_match_the_running_cluster() {
         assertThatThrownBy(() -> join(NIGHTJAR))
                 .isInstanceOf(BootstrapException.class)
                 .hasMessage("error validating peerURLs [f91ef58b1bd8aa7=http://127.0.0.1:2,"
                         + " fffffffffffffffb=http://127.0.0.1:1]: PeerURLs: no match found for existing member"
                         + " (fffffffffffffffb, [http://127.0.0.1:1])");
         assertThatThrownBy(() -> {
-                    try (PeerPage other = new PeerPage(NIGHTJAR, null)) {
-                        join("a=" + other.url() + ",b=" + OWN + ",c=http://127.0.0.1:3");
+                    try (FakePeer peer = new FakePeer(NIGHTJAR, null)) {
+                        join("a=" + peer.url() + ",b=" + LOCAL_URL + ",c=http://127.0.0.1:3");
                     }
                 })
                 .hasMessageEndingWith(": member count is unequal");
     }
 
-    /** As a real etcd 3.7.3 has answered. */
+    /** The response was captured from etcd 3.7.3. */
     @Test
-    void the_members_of_an_etcd_cluster_are_not_joined() throws Exception {
+    void joining_an_etcd_cluster_is_rejected() throws Exception {
         String[] url = {""};
         HttpHandler etcd = exchange -> exchange.respond(
                 200,
@@ -185,16 +193,16 @@ final class ExistingClusterTest {
                                 + "\"clientURLs\":[\"http://127.0.0.1:19101\"]}]\n")
                         .getBytes(UTF_8),
                 Map.of("X-Etcd-Cluster-Id", "ac302df1356ac949"));
-        try (PeerPage other = new PeerPage(etcd, null)) {
-            url[0] = other.url();
-            assertThatThrownBy(() -> join("a=" + url[0] + ",b=" + OWN))
+        try (FakePeer peer = new FakePeer(etcd, null)) {
+            url[0] = peer.url();
+            assertThatThrownBy(() -> join("a=" + url[0] + ",b=" + LOCAL_URL))
                     .hasMessageStartingWith("incompatible with current running cluster");
         }
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "404", "[", "[]", "{}", "[1]", "[{\"id\":\"x\"}]", "long"})
-    void whoever_answers_something_else_has_not_answered(String body) {
+    void malformed_response_counts_as_no_response(String body) {
         byte[] bytes = (body.equals("long") ? "[" + " ".repeat(2 << 20) + "]" : body).getBytes(UTF_8);
         int status = body.equals("404") ? 404 : 200;
         assertThatThrownBy(() -> join(

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Timeout(120)
 final class NewClusterTest {
-    /** Nobody listens on port 1. */
+    /** Nothing listens on port 1. */
     private static final String THREE = "infra1=http://127.0.0.1:1,infra2=http://localhost:1,infra3=http://127.0.0.2:1";
 
     @TempDir
@@ -41,7 +41,7 @@ final class NewClusterTest {
     }
 
     @Test
-    void all_members_make_the_same_of_their_list_and_vote() throws Exception {
+    void all_members_derive_the_same_cluster_and_are_voters() throws Exception {
         List<Bootstrap> all = new ArrayList<>();
         all.add(FirstStart.learn(config("infra1", "http://127.0.0.1:1", THREE)));
         all.add(FirstStart.learn(config("infra2", "http://localhost:1", THREE)));
@@ -51,12 +51,14 @@ final class NewClusterTest {
                 .extracting(Bootstrap::members)
                 .containsOnly(all.getFirst().members());
         assertThat(all)
-                .extracting(each -> each.identity().clusterId())
+                .extracting(bootstrap -> bootstrap.identity().clusterId())
                 .containsOnly(all.getFirst().identity().clusterId());
-        List<MemberId> ids =
-                all.stream().map(each -> each.identity().memberId()).sorted().toList();
+        List<MemberId> ids = all.stream()
+                .map(bootstrap -> bootstrap.identity().memberId())
+                .sorted()
+                .toList();
         assertThat(new HashSet<>(ids)).hasSize(3);
-        assertThat(all).allSatisfy(each -> assertThat(each.voters()).isEqualTo(ids));
+        assertThat(all).allSatisfy(bootstrap -> assertThat(bootstrap.voters()).isEqualTo(ids));
         assertThat(all.getFirst().members())
                 .extracting(Member::getName)
                 .containsExactlyInAnyOrder("infra1", "infra2", "infra3");
@@ -64,7 +66,7 @@ final class NewClusterTest {
     }
 
     @Test
-    void a_list_that_does_not_fit_the_member_is_refused() {
+    void initial_cluster_must_match_the_local_member() {
         assertThatThrownBy(() -> FirstStart.learn(config("x", "http://127.0.0.1:1", THREE)))
                 .isInstanceOf(BootstrapException.class)
                 .hasMessage("couldn't find local name \"x\" in the initial cluster configuration");
@@ -75,11 +77,11 @@ final class NewClusterTest {
     }
 
     @Test
-    void a_member_that_has_lost_its_data_does_not_begin_anew() throws Exception {
+    void member_that_lost_its_data_is_not_bootstrapped_again() throws Exception {
         List<Member> known = new ArrayList<>();
-        try (PeerPage other = new PeerPage(new PeerFrontend(() -> known, "1", () -> "3.7.0"), null)) {
+        try (FakePeer peer = new FakePeer(new PeerFrontend(() -> known, "1", () -> "3.7.0"), null)) {
             ServerConfig config =
-                    config("a", "http://127.0.0.1:1", "a=http://127.0.0.1:1,b=http://127.0.0.1:2,b=" + other.url());
+                    config("a", "http://127.0.0.1:1", "a=http://127.0.0.1:1,b=http://127.0.0.1:2,b=" + peer.url());
             Bootstrap bootstrap = FirstStart.learn(config);
             known.addAll(bootstrap.members());
             assertThat(FirstStart.learn(config)).isEqualTo(bootstrap);
@@ -93,16 +95,17 @@ final class NewClusterTest {
     }
 
     @Test
-    void a_member_that_was_cut_off_still_knows_whether_it_founds_a_cluster() throws Exception {
+    void interrupted_bootstrap_resumes_from_the_stored_identity() throws Exception {
         Path data = Files.createDirectory(directory.resolve("a"));
-        ServerConfig alone = config("a", "http://127.0.0.1:1", "a=http://127.0.0.1:1");
-        Identity founder = FirstStart.learn(alone).identity();
+        ServerConfig singleMember = config("a", "http://127.0.0.1:1", "a=http://127.0.0.1:1");
+        Identity initialVoter = FirstStart.learn(singleMember).identity();
         ServerConfig changed = config("a", "http://127.0.0.1:1", THREE);
 
-        writeIdentity(data, founder);
-        assertThat(FirstStart.learn(changed)).isEqualTo(new Bootstrap(founder, List.of(founder.memberId()), List.of()));
+        writeIdentity(data, initialVoter);
+        assertThat(FirstStart.learn(changed))
+                .isEqualTo(new Bootstrap(initialVoter, List.of(initialVoter.memberId()), List.of()));
 
-        Identity joiner = new Identity(5, founder.memberId());
+        Identity joiner = new Identity(5, initialVoter.memberId());
         writeIdentity(data, joiner);
         assertThat(FirstStart.learn(changed)).isEqualTo(new Bootstrap(joiner, List.of(), List.of()));
     }

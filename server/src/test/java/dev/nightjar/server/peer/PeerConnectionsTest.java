@@ -47,7 +47,7 @@ class PeerConnectionsTest {
     final LogLines log = LogLines.of(PeerStatus.class);
 
     @RegisterExtension
-    final LogLines doorLog = LogLines.of(LaneService.class);
+    final LogLines serviceLog = LogLines.of(ChannelService.class);
 
     private final TestPeers peers = new TestPeers();
 
@@ -68,17 +68,17 @@ class PeerConnectionsTest {
         return from.network().send(to, PeerLane.LOG, request, LONG);
     }
 
-    private static PeerException failureOf(CompletableFuture<ByteBuffer> answer) throws Exception {
+    private static PeerException failureOf(CompletableFuture<ByteBuffer> response) throws Exception {
         try {
-            ByteBuffer unexpected = answer.get(60, TimeUnit.SECONDS);
-            throw new AssertionError("answered with " + unexpected);
+            ByteBuffer unexpected = response.get(60, TimeUnit.SECONDS);
+            throw new AssertionError("unexpected response " + unexpected);
         } catch (ExecutionException e) {
             return (PeerException) Objects.requireNonNull(e.getCause());
         }
     }
 
-    /** Sends until somebody answers. */
-    private static ByteBuffer insist(Peer from, MemberId to, ByteBuffer request) throws Exception {
+    /** Retries a request until it succeeds. */
+    private static ByteBuffer sendWithRetry(Peer from, MemberId to, ByteBuffer request) throws Exception {
         while (true) {
             try {
                 return send(from, to, request).get(60, TimeUnit.SECONDS);
@@ -96,7 +96,7 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void requests_arrive_in_order_and_each_gets_its_own_answer_whenever_that_comes() throws Exception {
+    void requests_arrive_in_order_and_responses_may_be_out_of_order() throws Exception {
         Peer one = peers.start(1);
         Peer two = peers.start(2);
         List<Integer> seen = new ArrayList<>();
@@ -113,24 +113,24 @@ class PeerConnectionsTest {
             }
             return open.getLast();
         });
-        List<CompletableFuture<ByteBuffer>> answers = new ArrayList<>();
+        List<CompletableFuture<ByteBuffer>> responses = new ArrayList<>();
         for (int i = 0; i < count; i++) {
-            answers.add(send(one, TWO, number(i)));
+            responses.add(send(one, TWO, number(i)));
         }
         for (int i = 0; i < count; i++) {
-            assertThat(answers.get(i).get(60, TimeUnit.SECONDS).getInt()).isEqualTo(-i);
+            assertThat(responses.get(i).get(60, TimeUnit.SECONDS).getInt()).isEqualTo(-i);
         }
         assertThat(seen).isSorted().hasSize(count);
     }
 
     @Test
-    void a_member_that_comes_back_at_another_port_is_found_there() throws Exception {
+    void member_is_reached_after_restarting_on_another_port() throws Exception {
         Peer one = peers.start(1);
         assertThat(failureOf(send(one, TWO, number(1))).reason()).isEqualTo(Reason.UNREACHABLE);
-        for (int life = 0; life < 2; life++) {
+        for (int run = 0; run < 2; run++) {
             Peer two = peers.start(2);
             two.network().serve(PeerLane.LOG, PeerConnectionsTest::echo);
-            assertThat(insist(one, TWO, number(life))).isEqualTo(number(life));
+            assertThat(sendWithRetry(one, TWO, number(run))).isEqualTo(number(run));
             awaitConnection(one, TWO, true);
             two.close();
             awaitConnection(one, TWO, false);
@@ -140,7 +140,7 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void a_member_whose_name_does_not_resolve_is_reached_where_it_connects_from() throws Exception {
+    void unresolvable_member_is_dialed_at_its_inbound_address() throws Exception {
         Peer _ = peers.start(2);
         int port = peers.urls(TWO).getFirst().port();
         peers.urls.put(TWO, List.of(ServerUrl.parse("http://two.invalid:" + port)));
@@ -149,25 +149,25 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void it_is_found_out_at_once_that_a_process_has_ended() throws Exception {
+    void peer_exit_is_detected_immediately() throws Exception {
         Peer one = peers.start(1);
-        List<MemberId> ended = new CopyOnWriteArrayList<>();
-        one.network().whenEnded(ended::add);
+        List<MemberId> exited = new CopyOnWriteArrayList<>();
+        one.network().whenEnded(exited::add);
         assertThat(failureOf(send(one, TWO, number(1))).reason())
-                .as("one that was never there")
+                .as("a member that never connected")
                 .isEqualTo(Reason.UNREACHABLE);
         Peer two = peers.start(2);
         awaitConnection(one, TWO, true);
-        assertThat(ended).isEmpty();
+        assertThat(exited).isEmpty();
         two.close();
-        while (ended.isEmpty()) {
+        while (exited.isEmpty()) {
             Thread.onSpinWait();
         }
-        assertThat(ended).containsExactly(TWO);
+        assertThat(exited).containsExactly(TWO);
     }
 
     @Test
-    void a_request_whose_receiver_dies_is_lost_and_not_unsent() throws Exception {
+    void request_is_reported_lost_when_the_receiver_dies() throws Exception {
         Peer one = peers.start(1);
         Peer two = peers.start(2);
         var arrived = new CompletableFuture<ByteBuffer>();
@@ -175,15 +175,15 @@ class PeerConnectionsTest {
             arrived.complete(request);
             return new CompletableFuture<>();
         });
-        CompletableFuture<ByteBuffer> answer = send(one, TWO, number(7));
+        CompletableFuture<ByteBuffer> response = send(one, TWO, number(7));
         assertThat(arrived.get(60, TimeUnit.SECONDS).getInt()).isEqualTo(7);
         two.close();
-        assertThat(failureOf(answer).reason()).isEqualTo(Reason.LOST);
+        assertThat(failureOf(response).reason()).isEqualTo(Reason.LOST);
     }
 
-    /** A stream of member one to the log of member two, on which anything can be sent. */
+    /** A stream from member 1 to member 2 on the log channel that sends arbitrary bytes. */
     private static final class RawStream implements ClientStream.Listener {
-        final CompletableFuture<Integer> welcome = new CompletableFuture<>();
+        final CompletableFuture<Integer> handshakeResponse = new CompletableFuture<>();
         final CompletableFuture<String> closed = new CompletableFuture<>();
         private final EventLoop loop;
         private final CompletableFuture<ClientStream> stream = new CompletableFuture<>();
@@ -193,7 +193,7 @@ class PeerConnectionsTest {
             loop = peers.loops.all().getFirst();
             var client = new StreamClient(peers.loops, Runnable::run, new StreamClient.Limits(1000, LONG, LONG));
             var dialer = new PeerDialer(
-                    new Caller(TestPeers.CLUSTER, ONE),
+                    new PeerProtocol.Sender(TestPeers.CLUSTER, ONE),
                     peers,
                     client,
                     () -> {
@@ -211,7 +211,7 @@ class PeerConnectionsTest {
 
         void send(byte[] bytes) {
             loop.execute(() -> stream.join().send(Unpooled.wrappedBuffer(bytes)));
-            // Closing does not wait for what has not left.
+            // close() does not flush pending writes.
             sent.join();
         }
 
@@ -221,7 +221,7 @@ class PeerConnectionsTest {
 
         @Override
         public void onMessage(ByteBuf message) {
-            welcome.complete(message.readableBytes());
+            handshakeResponse.complete(message.readableBytes());
         }
 
         @Override
@@ -236,22 +236,22 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void a_member_that_comes_again_ends_its_former_stream_before_it_is_welcome() throws Exception {
+    void reconnect_closes_the_previous_stream_before_the_new_one_is_accepted() throws Exception {
         Peer two = peers.start(2);
         two.network().serve(PeerLane.LOG, PeerConnectionsTest::echo);
-        var former = new RawStream(peers);
-        former.welcome.get(60, TimeUnit.SECONDS);
+        var previous = new RawStream(peers);
+        previous.handshakeResponse.get(60, TimeUnit.SECONDS);
         for (int i = 0; i < 3; i++) {
             var next = new RawStream(peers);
-            next.welcome.get(60, TimeUnit.SECONDS);
-            assertThat(former.closed.get(60, TimeUnit.SECONDS)).isEqualTo("the member has come again");
+            next.handshakeResponse.get(60, TimeUnit.SECONDS);
+            assertThat(previous.closed.get(60, TimeUnit.SECONDS)).isEqualTo("replaced by a newer stream");
             assertThat(next.closed).isNotDone();
-            former = next;
+            previous = next;
         }
     }
 
     @Test
-    void a_member_without_tls_is_told_that_another_asks_for_it() throws Exception {
+    void dialing_a_secure_url_without_tls_fails_with_the_cause() throws Exception {
         Peer one = peers.start(1);
         peers.urls.put(TWO, List.of(ServerUrl.parse("https://localhost:1")));
         for (int i = 0; i < 2; i++) {
@@ -260,7 +260,7 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void half_a_request_is_never_handed_over() throws Exception {
+    void partial_request_is_never_delivered() throws Exception {
         Peer one = peers.start(1);
         Peer two = peers.start(2);
         BlockingQueue<Integer> seen = new LinkedBlockingQueue<>();
@@ -269,7 +269,7 @@ class PeerConnectionsTest {
             return echo(from, request);
         });
         var stream = new RawStream(peers);
-        stream.welcome.get(60, TimeUnit.SECONDS);
+        stream.handshakeResponse.get(60, TimeUnit.SECONDS);
         byte[] half = new byte[50];
         half[4] = 100;
         stream.send(half);
@@ -280,25 +280,25 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void a_message_that_is_no_request_ends_its_own_stream_alone() throws Exception {
+    void malformed_request_closes_only_its_own_stream() throws Exception {
         Peer one = peers.start(1);
         Peer two = peers.start(2);
         two.network().serve(PeerLane.LOG, PeerConnectionsTest::echo);
         two.network().serve(PeerLane.WRITES, PeerConnectionsTest::echo);
         var stream = new RawStream(peers);
-        stream.welcome.get(60, TimeUnit.SECONDS);
+        stream.handshakeResponse.get(60, TimeUnit.SECONDS);
         stream.send(new byte[] {0, 0, 0, 0, 3, 1, 2, 3});
-        assertThat(stream.closed.get(60, TimeUnit.SECONDS)).isEqualTo("a message of 3 bytes is no request");
+        assertThat(stream.closed.get(60, TimeUnit.SECONDS)).isEqualTo("malformed request of 3 bytes");
         assertThat(one.network().send(TWO, PeerLane.WRITES, number(3), LONG).get(60, TimeUnit.SECONDS))
                 .isEqualTo(number(3));
     }
 
-    /** Counts what passes between all members of a test, by member and kind. */
+    /** Counts the traffic of all members by event and peer. */
     private static final class Counts implements PeerObserver {
         final Map<String, Long> all = new ConcurrentHashMap<>();
 
-        long of(String what) {
-            return all.getOrDefault(what, 0L);
+        long of(String key) {
+            return all.getOrDefault(key, 0L);
         }
 
         @Override
@@ -338,13 +338,14 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void what_passes_is_counted_on_both_sides() throws Exception {
+    void traffic_is_counted_on_both_sides() throws Exception {
         var counts = new Counts();
         try (var observed = new TestPeers(Duration.ofMillis(500), counts)) {
             Peer one = observed.start(1);
             Peer two = observed.start(2);
             two.network().serve(PeerLane.LOG, PeerConnectionsTest::echo);
-            assertThat(insist(one, TWO, ByteBuffer.allocate(5000)).remaining()).isEqualTo(5000);
+            assertThat(sendWithRetry(one, TWO, ByteBuffer.allocate(5000)).remaining())
+                    .isEqualTo(5000);
             assertThat(counts.of("sent 2")).isBetween(5000L, 6000L);
             assertThat(counts.of("received 1")).isBetween(5000L, 6000L);
             assertThat(counts.of("sent 1")).isBetween(5000L, 6000L);
@@ -364,14 +365,14 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void members_of_another_cluster_and_removed_ones_are_told_so() throws Exception {
+    void foreign_and_removed_members_are_rejected_with_the_reason() throws Exception {
         Peer two = peers.start(2);
         two.network().serve(PeerLane.LOG, PeerConnectionsTest::echo);
-        Peer stranger = peers.start(0xbad, new MemberId(3), null, null);
-        PeerException refusal = failureOf(send(stranger, TWO, number(1)));
-        assertThat(refusal).hasMessage("cluster ID mismatch");
-        assertThat(refusal.reason()).isEqualTo(Reason.REFUSED);
-        assertThat(doorLog.messages()).contains("request cluster ID mismatch");
+        Peer foreign = peers.start(0xbad, new MemberId(3), null, null);
+        PeerException rejection = failureOf(send(foreign, TWO, number(1)));
+        assertThat(rejection).hasMessage("cluster ID mismatch");
+        assertThat(rejection.reason()).isEqualTo(Reason.REFUSED);
+        assertThat(serviceLog.messages()).contains("request cluster ID mismatch");
 
         Peer one = peers.start(1);
         assertThat(send(one, TWO, number(1)).get(60, TimeUnit.SECONDS)).isEqualTo(number(1));
@@ -382,7 +383,7 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void whoever_does_not_answer_gets_no_more_than_the_limits() throws Exception {
+    void pending_requests_and_bytes_are_bounded_for_an_unresponsive_peer() throws Exception {
         Peer one = peers.start(1);
         Peer two = peers.start(2);
         two.network().serve(PeerLane.LOG, (from, request) -> new CompletableFuture<>());
@@ -393,16 +394,16 @@ class PeerConnectionsTest {
         assertThat(failureOf(send(one, TWO, number(0)))).hasMessageStartingWith("too many requests");
 
         ByteBuffer large = ByteBuffer.allocate(32 << 20);
-        int taken = 0;
+        int accepted = 0;
         while (!one.network().send(TWO, PeerLane.WRITES, large, LONG).isDone()) {
-            taken++;
+            accepted++;
         }
-        // As much waits here as may, and perhaps the other side has read as much meanwhile.
-        assertThat(taken).isBetween(2, 7);
+        // The sender's queue is full, and the receiver may have read up to its own limit.
+        assertThat(accepted).isBetween(2, 7);
     }
 
     @Test
-    void an_answer_that_comes_too_late_disturbs_nobody() throws Exception {
+    void late_response_is_ignored() throws Exception {
         Peer one = peers.start(1);
         Peer two = peers.start(2);
         BlockingQueue<CompletableFuture<ByteBuffer>> open = new LinkedBlockingQueue<>();
@@ -419,7 +420,7 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void heartbeats_do_not_wait_for_files() throws Exception {
+    void heartbeats_do_not_wait_for_snapshot_chunks() throws Exception {
         Peer one = peers.start(1);
         Peer two = peers.start(2);
         two.network().serve(PeerLane.LOG, PeerConnectionsTest::echo);
@@ -432,19 +433,19 @@ class PeerConnectionsTest {
         }
         var all = CompletableFuture.allOf(files.toArray(CompletableFuture[]::new));
         int heartbeats = 0;
-        long longest = 0;
-        long begun = System.nanoTime();
+        long maxLatencyNanos = 0;
+        long startNanos = System.nanoTime();
         while (!all.isDone()) {
             long sent = System.nanoTime();
             assertThat(send(one, TWO, number(1)).get(60, TimeUnit.SECONDS)).isEqualTo(number(1));
-            longest = Math.max(longest, System.nanoTime() - sent);
+            maxLatencyNanos = Math.max(maxLatencyNanos, System.nanoTime() - sent);
             heartbeats++;
         }
         all.get(60, TimeUnit.SECONDS);
         assertThat(heartbeats)
                 .as(
-                        "while 100 MiB went there in %d ms, the slowest took %d µs",
-                        (System.nanoTime() - begun) / 1_000_000, longest / 1000)
+                        "heartbeats during a 100 MiB transfer of %d ms; maximum latency %d µs",
+                        (System.nanoTime() - startNanos) / 1_000_000, maxLatencyNanos / 1000)
                 .isGreaterThan(5);
     }
 }

@@ -20,13 +20,13 @@ class PeerStatusTest {
     private final PeerStatus status = new PeerStatus(PEER, PeerLane.CONTROL, PeerObserver.NONE.with(PEER));
 
     @Test
-    void a_connection_that_comes_and_goes_all_the_time_does_not_fill_the_log() {
-        status.tell();
+    void flapping_connection_does_not_flood_the_log() {
+        status.logState();
         status.deactivate("refused");
         for (int i = 0; i < 1000; i++) {
             status.activate();
             status.deactivate("broken");
-            status.tell();
+            status.logState();
         }
         assertThat(log.messages())
                 .containsExactly(
@@ -37,10 +37,10 @@ class PeerStatusTest {
     }
 
     @Test
-    void only_a_clock_that_is_more_than_a_second_off_is_told() {
-        status.compareClocks(System.currentTimeMillis());
+    void clock_drift_is_logged_only_above_one_second() {
+        status.checkClockDrift(System.currentTimeMillis());
         assertThat(log.messages()).isEmpty();
-        status.compareClocks(System.currentTimeMillis() - 60_000);
+        status.checkClockDrift(System.currentTimeMillis() - 60_000);
         assertThat(log.messages()).containsExactly("prober found high clock drift");
     }
 }

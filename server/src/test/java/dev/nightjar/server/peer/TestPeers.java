@@ -22,16 +22,16 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Members that consist of their network alone, on free loopback ports, and the address book that they share. */
+/** Members that run only the peer network, on ephemeral loopback ports, and their shared address book. */
 public final class TestPeers implements AddressBook, AutoCloseable {
     public static final long CLUSTER = 0xc1;
-    private static final int MOST_CONNECTIONS = 1000;
+    private static final int MAX_CONNECTIONS = 1000;
 
     public final EventLoops loops = EventLoops.create(2);
     public final Map<MemberId, List<ServerUrl>> urls = new ConcurrentHashMap<>();
     final Set<MemberId> removed = ConcurrentHashMap.newKeySet();
     private final List<Peer> peers = new ArrayList<>();
-    private final Duration silence;
+    private final Duration deadPeerTimeout;
     private final PeerObserver observer;
 
     public TestPeers() {
@@ -39,15 +39,14 @@ public final class TestPeers implements AddressBook, AutoCloseable {
     }
 
     /**
-     * @param silence after which a member is taken for dead
-     * @param observer is told what passes between all of them
+     * @param deadPeerTimeout how long a peer may be silent before its connection is considered dead
+     * @param observer observes the traffic of all members
      */
-    TestPeers(Duration silence, PeerObserver observer) {
-        this.silence = silence;
+    TestPeers(Duration deadPeerTimeout, PeerObserver observer) {
+        this.deadPeerTimeout = deadPeerTimeout;
         this.observer = observer;
     }
 
-    /** One member. */
     public record Peer(PeerConnections network, WireServer port) implements AutoCloseable {
         @Override
         public void close() {
@@ -56,16 +55,16 @@ public final class TestPeers implements AddressBook, AutoCloseable {
         }
     }
 
-    /** Starts a member in plaintext, and writes its new address into the book. */
+    /** Starts a plaintext member and registers its new address. */
     Peer start(long id) throws Exception {
         return start(CLUSTER, new MemberId(id), null, null);
     }
 
     /**
-     * Starts a member.
+     * Starts a member and registers its new address.
      *
-     * @param port the TLS of its port, null for plaintext
-     * @param links the TLS of its own connections
+     * @param port the TLS configuration for inbound connections, or null for plaintext
+     * @param links the TLS configuration for outbound connections
      */
     public Peer start(long cluster, MemberId id, @Nullable WireTls port, @Nullable WireTls links) throws Exception {
         Supplier<SslContext> tls = () -> {
@@ -74,12 +73,12 @@ public final class TestPeers implements AddressBook, AutoCloseable {
             }
             return links.context();
         };
-        var network = new PeerConnections(cluster, id, this, loops, silence, Runnable::run, tls, observer);
+        var network = new PeerConnections(cluster, id, this, loops, deadPeerTimeout, Runnable::run, tls, observer);
         var builder = WireServer.builder(loops);
         if (port != null) {
             builder.tls(port);
         }
-        WireServer server = network.serveOn(builder, MOST_CONNECTIONS)
+        WireServer server = network.serveOn(builder, MAX_CONNECTIONS)
                 .listen(
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                         port == null ? Encryption.NONE : Encryption.REQUIRED)
@@ -107,7 +106,7 @@ public final class TestPeers implements AddressBook, AutoCloseable {
     }
 
     @Override
-    public void heard(MemberId member, List<ServerUrl> said) {}
+    public void heard(MemberId member, List<ServerUrl> advertised) {}
 
     @Override
     public boolean isRemoved(MemberId member) {

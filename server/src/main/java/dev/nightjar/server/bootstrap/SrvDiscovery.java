@@ -25,26 +25,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The list of members that a domain's SRV records make: those of {@code _etcd-server-ssl._tcp} with TLS, those of
- * {@code _etcd-server._tcp} without. Records have no names for members: a member knows itself by its address, and calls
- * the others by theirs. Used by the thread that starts a server.
+ * Builds the initial cluster from DNS SRV records: {@code _etcd-server-ssl._tcp} for TLS and {@code _etcd-server._tcp}
+ * for plaintext. The records carry no member names, so the local member is recognized by its address and the others are
+ * named after theirs.
  *
- * @param servers the DNS servers as JNDI wants them
- * @param hosts tells whether a record means this member
+ * @param servers the JNDI URL of the DNS servers
+ * @param hosts resolves host names to match records against the advertised peer URLs
  */
-record ServiceRecords(String servers, HostResolver hosts) {
-    private static final Logger LOG = LoggerFactory.getLogger(ServiceRecords.class);
+record SrvDiscovery(String servers, HostResolver hosts) {
+    private static final Logger LOG = LoggerFactory.getLogger(SrvDiscovery.class);
 
-    /** Those that the system asks. */
+    /** The JNDI URL of the system's DNS servers. */
     static final String SYSTEM = "dns:";
 
     private static final String SRV = "SRV";
 
-    /** Of a record: priority, weight, port and target. */
-    private static final int FIELDS = 4;
+    /** An SRV record consists of priority, weight, port and target. */
+    private static final int SRV_FIELDS = 4;
 
-    /** Reads the records; takes no part in what they mean. */
-    InitialCluster list(ServerConfig config) throws BootstrapException {
+    /** Looks up the records of the {@code --discovery-srv} domain. */
+    InitialCluster discover(ServerConfig config) throws BootstrapException {
         Discovery discovery = config.cluster().discovery();
         String name = config.member().name();
         SortedMap<String, List<ServerUrl>> members = new TreeMap<>();
@@ -55,7 +55,7 @@ record ServiceRecords(String servers, HostResolver hosts) {
             try {
                 List<ServerUrl> urls = urls(scheme, service + "._tcp." + discovery.srv());
                 for (ServerUrl url : urls) {
-                    String member = isAmong(config.peer().advertiseUrls(), url, urls) ? name : url.authority();
+                    String member = isLocalUrl(config.peer().advertiseUrls(), url, urls) ? name : url.authority();
                     members.computeIfAbsent(member, _ -> new ArrayList<>()).add(url);
                     LOG.atInfo().addKeyValue("node", member + "=" + url).log("got bootstrap from DNS for etcd-server");
                 }
@@ -74,19 +74,19 @@ record ServiceRecords(String servers, HostResolver hosts) {
     }
 
     /** An advertised URL that is listed literally needs no lookup, which could wait for another member's name. */
-    private boolean isAmong(List<ServerUrl> advertised, ServerUrl url, List<ServerUrl> listed) {
+    private boolean isLocalUrl(List<ServerUrl> advertised, ServerUrl url, List<ServerUrl> listed) {
         return advertised.stream().anyMatch(own -> listed.contains(own) ? own.equals(url) : hosts.samePlace(own, url));
     }
 
-    @SuppressWarnings({"BanJNDI", "JdkObsolete"}) // the provider for DNS makes texts of records, never objects
+    @SuppressWarnings({"BanJNDI", "JdkObsolete"}) // the DNS provider returns only strings, never deserialized objects
     private List<ServerUrl> urls(Scheme scheme, String name) throws NamingException {
         Hashtable<String, String> environment = new Hashtable<>();
         environment.put(Context.INITIAL_CONTEXT_FACTORY, "com.sun.jndi.dns.DnsContextFactory");
         environment.put(Context.PROVIDER_URL, servers);
         DirContext dns = new InitialDirContext(environment);
         try {
-            Attributes found = dns.getAttributes(name, new String[] {SRV});
-            Attribute records = found.get(SRV);
+            Attributes attributes = dns.getAttributes(name, new String[] {SRV});
+            Attribute records = attributes.get(SRV);
             List<ServerUrl> urls = new ArrayList<>();
             for (int i = 0; records != null && i < records.size(); i++) {
                 urls.add(url(scheme, String.valueOf(records.get(i))));
@@ -99,7 +99,7 @@ record ServiceRecords(String servers, HostResolver hosts) {
 
     private static ServerUrl url(Scheme scheme, String srv) throws NamingException {
         String[] fields = srv.split(" ", -1);
-        if (fields.length != FIELDS) {
+        if (fields.length != SRV_FIELDS) {
             throw new NamingException("not an SRV record: " + srv);
         }
         String host = fields[3].endsWith(".") ? fields[3].substring(0, fields[3].length() - 1) : fields[3];

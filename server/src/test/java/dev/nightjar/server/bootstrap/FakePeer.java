@@ -15,21 +15,21 @@ import java.net.SocketAddress;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/** The peer port of a member that is not there but for its pages. */
-final class PeerPage implements AutoCloseable {
+/** A peer port that serves only HTTP handlers. */
+final class FakePeer implements AutoCloseable {
     private final EventLoops loops = EventLoops.create(1);
     private final WireServer server;
     private final String scheme;
 
-    PeerPage(HttpHandler pages, @Nullable WireTls tls) throws Exception {
-        this(pages, tls, new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+    FakePeer(HttpHandler handler, @Nullable WireTls tls) throws Exception {
+        this(handler, tls, new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
     }
 
-    PeerPage(HttpHandler pages, @Nullable WireTls tls, SocketAddress any) throws Exception {
-        WireServer.Builder builder = WireServer.builder(loops).http(pages);
+    FakePeer(HttpHandler handler, @Nullable WireTls tls, SocketAddress address) throws Exception {
+        WireServer.Builder builder = WireServer.builder(loops).http(handler);
         server = (tls == null
-                        ? builder.listen(any)
-                        : builder.listen(any, Encryption.REQUIRED).tls(tls))
+                        ? builder.listen(address)
+                        : builder.listen(address, Encryption.REQUIRED).tls(tls))
                 .start();
         scheme = tls == null ? "http" : "https";
     }

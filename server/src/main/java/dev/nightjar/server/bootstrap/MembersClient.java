@@ -34,26 +34,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What members that run tell on the page {@code /members} of their peer ports. Used by the thread that starts a server;
- * loaded only if there is somebody to ask.
+ * Fetches the membership from the {@code /members} endpoint of running peers.
  *
- * @param peer how this member reaches others
+ * @param peer the local peer configuration, for TLS
  */
-record RunningMembers(ServerConfig.Peer peer) {
-    private static final Logger LOG = LoggerFactory.getLogger(RunningMembers.class);
+record MembersClient(ServerConfig.Peer peer) {
+    private static final Logger LOG = LoggerFactory.getLogger(MembersClient.class);
 
-    /** Far more than any list of members has: the answer may come from anybody. */
-    private static final int MOST_BYTES = 1 << 20;
+    /** Bounds the response of an untrusted server; far larger than any real member list. */
+    private static final int MAX_RESPONSE_BYTES = 1 << 20;
 
     private static final int OK = 200;
 
     /**
-     * @param id of the cluster
-     * @param members ascending by id
-     * @param isNightjar whether a Nightjar has answered
+     * A cluster as reported by one of its members.
+     *
+     * @param members in ascending ID order
+     * @param isNightjar whether the response came from Nightjar rather than etcd
      */
     record Cluster(long id, List<Member> members, boolean isNightjar) {
-        /** Refuses an ID that has served before, as a member without data is about to take it. */
+        /** Rejects a member ID that has already served clients, because a member without data must not reuse it. */
         void requireNeverStarted(MemberId self) throws BootstrapException {
             if (members.stream()
                     .anyMatch(member -> member.getID() == self.value() && member.getClientURLsCount() > 0)) {
@@ -64,23 +64,23 @@ record RunningMembers(ServerConfig.Peer peer) {
     }
 
     /**
-     * Asks one after another until there is an answer; null if nobody has one.
+     * Queries the URLs in order and returns the first valid response, or null if there is none.
      *
-     * @param limit how long each may take
+     * @param timeout the timeout for each URL
      */
     @Nullable
-    Cluster ask(List<ServerUrl> urls, Duration limit) throws BootstrapException {
+    Cluster fetch(List<ServerUrl> urls, Duration timeout) throws BootstrapException {
         if (urls.isEmpty()) {
             return null;
         }
         SslContext tls = ServerUrl.firstSecure(urls) == null ? null : tls();
         EventLoops loops = EventLoops.create(1);
         try {
-            PageClient client = new PageClient(loops, loops::runBlocking, MOST_BYTES);
+            PageClient client = new PageClient(loops, loops::runBlocking, MAX_RESPONSE_BYTES);
             for (ServerUrl url : urls) {
-                Cluster found = ask(client, url, url.scheme().secure() ? tls : null, limit);
-                if (found != null) {
-                    return found;
+                Cluster cluster = fetch(client, url, url.scheme().secure() ? tls : null, timeout);
+                if (cluster != null) {
+                    return cluster;
                 }
             }
             return null;
@@ -89,9 +89,9 @@ record RunningMembers(ServerConfig.Peer peer) {
         }
     }
 
-    /** Like {@link #ask}, but tries again for a while if nobody responds and some of the names do not resolve yet. */
+    /** Like {@link #fetch}, but retries for a while if no peer responds and some host names do not resolve yet. */
     @Nullable
-    Cluster askWhenResolved(List<ServerUrl> urls, Duration limit) throws BootstrapException {
+    Cluster fetchWithDnsRetry(List<ServerUrl> urls, Duration timeout) throws BootstrapException {
         RetryingResolver retries = new RetryingResolver();
         List<ServerUrl> remaining = urls;
         while (true) {
@@ -99,9 +99,9 @@ record RunningMembers(ServerConfig.Peer peer) {
             for (ServerUrl url : remaining) {
                 boolean resolves = url.scheme().local()
                         || !HostResolver.SYSTEM.addresses(url.host()).isEmpty();
-                Cluster found = resolves ? ask(List.of(url), limit) : null;
-                if (found != null) {
-                    return found;
+                Cluster cluster = resolves ? fetch(List.of(url), timeout) : null;
+                if (cluster != null) {
+                    return cluster;
                 }
                 if (!resolves) {
                     unresolved.add(url);
@@ -122,49 +122,50 @@ record RunningMembers(ServerConfig.Peer peer) {
         }
     }
 
-    private static @Nullable Cluster ask(PageClient client, ServerUrl url, @Nullable SslContext tls, Duration limit) {
+    private static @Nullable Cluster fetch(
+            PageClient client, ServerUrl url, @Nullable SslContext tls, Duration timeout) {
         SocketAddress address = url.scheme().local()
                 ? new DomainSocketAddress(url.socketPath())
                 : InetSocketAddress.createUnresolved(url.host(), url.port());
-        CompletableFuture<PageClient.Page> page = client.get(address, tls, "/members");
+        CompletableFuture<PageClient.Page> response = client.get(address, tls, "/members");
         try {
-            return read(page.get(limit.toMillis(), TimeUnit.MILLISECONDS));
+            return parseCluster(response.get(timeout.toMillis(), TimeUnit.MILLISECONDS));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (ExecutionException | TimeoutException | RuntimeException e) {
-            // Also what the parser of the answer throws: the next member may do better.
+            // Includes malformed responses. The caller tries the next URL.
             LOG.atWarn()
                     .addKeyValue("address", url + "/members")
                     .addKeyValue("error", String.valueOf(e.getCause() == null ? e : e.getCause()))
                     .log("failed to get cluster response");
         } finally {
-            page.cancel(false);
+            response.cancel(false);
         }
         return null;
     }
 
-    private static Cluster read(PageClient.Page answer) {
-        if (answer.status() != OK) {
-            throw new IllegalArgumentException("status " + answer.status());
+    private static Cluster parseCluster(PageClient.Page response) {
+        if (response.status() != OK) {
+            throw new IllegalArgumentException("status " + response.status());
         }
-        String id = answer.headers().get(PeerFrontend.CLUSTER_ID, "");
+        String id = response.headers().get(PeerFrontend.CLUSTER_ID, "");
         List<Member> members = new ArrayList<>();
-        for (JsonElement each : JsonParser.parseString(answer.body()).getAsJsonArray()) {
-            members.add(member(each.getAsJsonObject()));
+        for (JsonElement element : JsonParser.parseString(response.body()).getAsJsonArray()) {
+            members.add(member(element.getAsJsonObject()));
         }
         if (members.isEmpty()) {
             throw new IllegalArgumentException("no members");
         }
         return new Cluster(
-                Long.parseUnsignedLong(id, 16), members, answer.headers().contains(PeerFrontend.NIGHTJAR_VERSION));
+                Long.parseUnsignedLong(id, 16), members, response.headers().contains(PeerFrontend.NIGHTJAR_VERSION));
     }
 
-    /** The other way round: {@link dev.nightjar.core.cluster.MemberJson}. */
+    /** Parses the format that {@link dev.nightjar.core.cluster.MemberJson} writes. */
     private static Member member(JsonObject json) {
         Member.Builder member = Member.newBuilder()
                 .setID(json.get("id").getAsBigInteger().longValue())
-                .addAllPeerURLs(texts(json, "peerURLs"))
-                .addAllClientURLs(texts(json, "clientURLs"));
+                .addAllPeerURLs(strings(json, "peerURLs"))
+                .addAllClientURLs(strings(json, "clientURLs"));
         if (json.has("isLearner")) {
             member.setIsLearner(json.get("isLearner").getAsBoolean());
         }
@@ -174,11 +175,11 @@ record RunningMembers(ServerConfig.Peer peer) {
         return member.build();
     }
 
-    private static List<String> texts(JsonObject json, String name) {
-        List<String> texts = new ArrayList<>();
+    private static List<String> strings(JsonObject json, String name) {
+        List<String> strings = new ArrayList<>();
         if (json.has(name)) {
-            json.getAsJsonArray(name).forEach(text -> texts.add(text.getAsString()));
+            json.getAsJsonArray(name).forEach(text -> strings.add(text.getAsString()));
         }
-        return texts;
+        return strings;
     }
 }

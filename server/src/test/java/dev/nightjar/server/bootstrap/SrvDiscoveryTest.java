@@ -15,11 +15,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 @Timeout(120)
-final class ServiceRecordsTest {
+final class SrvDiscoveryTest {
     private final Map<String, Set<String>> hosts = Map.of(
             "one.example", Set.of("10.0.0.1"), "10.0.0.1", Set.of("10.0.0.1"), "two.example", Set.of("10.0.0.2"));
 
-    private InitialCluster list(DnsServer dns, String advertised, String srvName) throws Exception {
+    private InitialCluster discover(DnsServer dns, String advertised, String srvName) throws Exception {
         ServerConfig config = ServerConfig.of(Map.of(
                 "name",
                 "m",
@@ -29,27 +29,27 @@ final class ServiceRecordsTest {
                 "example",
                 "discovery-srv-name",
                 srvName));
-        return new ServiceRecords(dns.url(), host -> hosts.getOrDefault(host, Set.of())).list(config);
+        return new SrvDiscovery(dns.url(), host -> hosts.getOrDefault(host, Set.of())).discover(config);
     }
 
     @Test
-    void a_member_finds_itself_among_the_records_by_its_address() throws Exception {
+    void local_member_is_recognized_by_its_address() throws Exception {
         try (DnsServer dns = new DnsServer(Map.of(
                 "_etcd-server-ssl._tcp.example", Set.of("one.example:2380", "two.example:2380"),
                 "_etcd-server._tcp.example", Set.of("two.example:2390")))) {
-            assertThat(list(dns, "https://10.0.0.1:2380", "").text())
+            assertThat(discover(dns, "https://10.0.0.1:2380", "").text())
                     .isEqualTo("m=https://one.example:2380,two.example:2380=https://two.example:2380,"
                             + "two.example:2390=http://two.example:2390");
-            assertThatThrownBy(() -> list(dns, "https://10.0.0.1:1", ""))
+            assertThatThrownBy(() -> discover(dns, "https://10.0.0.1:1", ""))
                     .hasMessage("error setting up initial cluster: cannot find local etcd member \"m\" in SRV records");
         }
     }
 
     @Test
-    void the_service_may_have_a_name() throws Exception {
+    void srv_name_is_appended_to_the_service() throws Exception {
         try (DnsServer dns = new DnsServer(Map.of("_etcd-server-blue._tcp.example", Set.of("one.example:7")))) {
-            assertThat(list(dns, "http://10.0.0.1:7", "blue").text()).isEqualTo("m=http://one.example:7");
-            assertThatThrownBy(() -> list(dns, "http://10.0.0.1:7", ""))
+            assertThat(discover(dns, "http://10.0.0.1:7", "blue").text()).isEqualTo("m=http://one.example:7");
+            assertThatThrownBy(() -> discover(dns, "http://10.0.0.1:7", ""))
                     .isInstanceOf(BootstrapException.class)
                     .hasMessageStartingWith(
                             "error setting up initial cluster: error querying DNS SRV records for _etcd-server-ssl ")

@@ -30,9 +30,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Three members of a log that have nothing but their ports. */
+/** Runs a three-member Raft group over real peer ports. */
 @Timeout(240)
-class EngineTransportTest {
+class RaftTransportTest {
     private static final List<MemberId> ALL = List.of(new MemberId(1), new MemberId(2), new MemberId(3));
 
     @TempDir
@@ -47,7 +47,7 @@ class EngineTransportTest {
         }
     }
 
-    /** Remembers the numbers that were applied. */
+    /** Records the applied numbers. */
     private static final class Applied implements StateMachine {
         final BlockingQueue<Integer> numbers = new LinkedBlockingQueue<>();
 
@@ -94,10 +94,10 @@ class EngineTransportTest {
         }
     }
 
-    /** Proposes a number to whoever leads, until all have applied it. */
+    /** Proposes a number to the current leader, with retries, and waits until all members have applied it. */
     private void replicate(int number) throws Exception {
-        boolean taken = false;
-        while (!taken) {
+        boolean applied = false;
+        while (!applied) {
             Member leader = Objects.requireNonNull(running.get(leader()));
             Proposal proposal = (ProposalFailure failure) -> {};
             leader.consensus()
@@ -105,7 +105,7 @@ class EngineTransportTest {
                             ByteBuffer.allocate(4).putInt(0, number),
                             leader.consensus().status().term(),
                             proposal);
-            taken = await(leader, number, 5);
+            applied = await(leader, number, 5);
         }
         for (Member member : running.values()) {
             assertThat(await(member, number, 60)).isTrue();
@@ -126,7 +126,7 @@ class EngineTransportTest {
     }
 
     @Test
-    void a_log_goes_on_when_its_leader_is_killed_and_takes_it_in_again_at_another_port() throws Exception {
+    void replication_survives_a_leader_kill_and_its_restart_on_another_port() throws Exception {
         try (var peers = new TestPeers()) {
             for (MemberId id : ALL) {
                 start(peers, id);

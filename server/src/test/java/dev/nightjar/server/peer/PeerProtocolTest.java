@@ -13,16 +13,17 @@ import io.netty.handler.codec.http2.Http2Headers;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-class CallerTest {
+class PeerProtocolTest {
     @Test
-    void a_call_that_announces_compression_is_refused() throws Exception {
+    void stream_that_announces_compression_is_rejected() throws Exception {
         MemberId self = MemberId.parse("2");
-        Caller caller = new Caller(7, MemberId.parse("1"));
+        var sender = new PeerProtocol.Sender(7, MemberId.parse("1"));
         Http2Headers headers = new DefaultHttp2Headers();
-        caller.headers(self, List.of(), Handshake.NONE.hello()).forEach(headers::set);
-        assertThat(Caller.read(headers, self)).isEqualTo(caller);
+        PeerProtocol.headers(sender, self, List.of(), Handshake.NONE.hello()).forEach(headers::set);
+        assertThat(PeerProtocol.readSender(headers, self)).isEqualTo(sender);
 
         headers.set("grpc-encoding", "gzip");
-        assertThatThrownBy(() -> Caller.read(headers, self)).hasMessage("members do not compress");
+        assertThatThrownBy(() -> PeerProtocol.readSender(headers, self))
+                .hasMessage("compression is not supported between members");
     }
 }

@@ -34,30 +34,30 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Another cluster, in which the members of a new one find each other. Somebody has set their number there:
+ * A client for etcd's v3 discovery protocol, in which the members of a new cluster find each other through an existing
+ * cluster:
  *
  * <pre>
- *   /_etcd/registry/TOKEN/_config/size   3
- *   /_etcd/registry/TOKEN/members/ID     NAME=URL,NAME=URL,…   by each member itself
+ *   /_etcd/registry/TOKEN/_config/size   3                     set by the operator
+ *   /_etcd/registry/TOKEN/members/ID     NAME=URL,NAME=URL     set by each member
  * </pre>
  *
- * <p>Who registers first is in, until there are as many. Used by the thread that starts a server; loaded only if there
- * is such a cluster.
+ * <p>The first {@code clusterSize} members to register form the cluster. Not thread-safe.
  */
-final class DiscoveryService implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(DiscoveryService.class);
+final class DiscoveryClient implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(DiscoveryClient.class);
 
-    /** Between two looks for the others, and before another endpoint is tried. */
-    private static final long PAUSE_MILLIS = 500;
+    /** The delay between polls for other members, and before failing over to the next endpoint. */
+    private static final long RETRY_INTERVAL_MILLIS = 500;
 
     private static final Metadata.Key<String> TOKEN = Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
 
     private final Discovery discovery;
     private final String root;
     private final List<ManagedChannel> channels = new ArrayList<>();
-    private int current;
+    private int currentChannel;
 
-    DiscoveryService(Discovery discovery) throws BootstrapException {
+    DiscoveryClient(Discovery discovery) throws BootstrapException {
         this.discovery = discovery;
         this.root = "/_etcd/registry/" + discovery.token() + "/";
         for (String endpoint : discovery.endpoints()) {
@@ -70,10 +70,10 @@ final class DiscoveryService implements AutoCloseable {
 
     private ChannelCredentials credentials(String endpoint) throws BootstrapException {
         Discovery.Access access = discovery.access();
-        boolean isGiven = !access.insecureTransport()
+        boolean tlsConfigured = !access.insecureTransport()
                 || !access.cert().isEmpty()
                 || !access.cacert().isEmpty();
-        if (endpoint.startsWith("http://") || (!endpoint.startsWith("https://") && !isGiven)) {
+        if (endpoint.startsWith("http://") || (!endpoint.startsWith("https://") && !tlsConfigured)) {
             return InsecureChannelCredentials.create();
         }
         try {
@@ -85,40 +85,40 @@ final class DiscoveryService implements AutoCloseable {
     }
 
     /**
-     * Registers a member and waits until all are there, for as long as that takes.
+     * Registers the local member and waits, without a timeout, until all members have registered.
      *
-     * @param alone the list with this member only
-     * @return the list with all of them
-     * @throws BootstrapException if there is no place for it, or nobody has said how many there are to be
+     * @param local an initial cluster that contains only the local member
+     * @return the complete initial cluster
+     * @throws BootstrapException if the cluster is full or its size is not configured
      */
-    InitialCluster join(InitialCluster alone, String name) throws BootstrapException {
-        InitialCluster own = new InitialCluster(alone.members(), discovery.token());
-        String key = root + "members/" + own.memberId(name);
-        int size = size();
-        requirePlace(key, registered(), size);
-        var _ = ask(keys -> keys.put(PutRequest.newBuilder()
+    InitialCluster join(InitialCluster local, String name) throws BootstrapException {
+        InitialCluster registration = new InitialCluster(local.members(), discovery.token());
+        String key = root + "members/" + registration.memberId(name);
+        int clusterSize = clusterSize();
+        checkClusterNotFull(key, registeredMembers(), clusterSize);
+        var _ = callWithRetry(kvStub -> kvStub.put(PutRequest.newBuilder()
                 .setKey(ByteString.copyFromUtf8(key))
-                .setValue(ByteString.copyFromUtf8(own.text()))
+                .setValue(ByteString.copyFromUtf8(registration.text()))
                 .build()));
         LOG.atInfo().addKeyValue("memberKey", key).log("register member itself successfully");
-        List<KeyValue> members = registered();
-        while (members.size() < size) {
-            pause();
-            members = registered();
+        List<KeyValue> members = registeredMembers();
+        while (members.size() < clusterSize) {
+            sleep();
+            members = registeredMembers();
         }
-        requirePlace(key, members, size);
-        return list(members.subList(0, size));
+        checkClusterNotFull(key, members, clusterSize);
+        return toInitialCluster(members.subList(0, clusterSize));
     }
 
-    private int size() throws BootstrapException {
-        List<KeyValue> found = range("_config/size", "_config/size\0");
-        if (found.isEmpty()) {
+    private int clusterSize() throws BootstrapException {
+        List<KeyValue> values = range("_config/size", "_config/size\0");
+        if (values.isEmpty()) {
             throw new BootstrapException("discovery: size key not found");
         }
         try {
-            int size = Integer.parseInt(found.getFirst().getValue().toStringUtf8());
-            if (size > 0) {
-                return size;
+            int clusterSize = Integer.parseInt(values.getFirst().getValue().toStringUtf8());
+            if (clusterSize > 0) {
+                return clusterSize;
             }
         } catch (NumberFormatException e) {
             throw new BootstrapException("discovery: size key is bad", e);
@@ -126,23 +126,24 @@ final class DiscoveryService implements AutoCloseable {
         throw new BootstrapException("discovery: size key is bad");
     }
 
-    /** Those that have come, in the order in which they came. */
-    private List<KeyValue> registered() throws BootstrapException {
+    /** Returns the registered members in registration order. */
+    private List<KeyValue> registeredMembers() throws BootstrapException {
         return range("members/", "members0").stream()
                 .sorted(Comparator.comparingLong(KeyValue::getCreateRevision))
                 .toList();
     }
 
-    private static void requirePlace(String key, List<KeyValue> members, int size) throws BootstrapException {
-        long before = members.stream()
+    private static void checkClusterNotFull(String key, List<KeyValue> members, int clusterSize)
+            throws BootstrapException {
+        long position = members.stream()
                 .takeWhile(member -> !member.getKey().toStringUtf8().equals(key))
                 .count();
-        if (before >= size) {
+        if (position >= clusterSize) {
             throw new BootstrapException("discovery: cluster is full");
         }
     }
 
-    private InitialCluster list(List<KeyValue> members) throws BootstrapException {
+    private InitialCluster toInitialCluster(List<KeyValue> members) throws BootstrapException {
         String text = members.stream()
                 .map(member -> member.getValue().toStringUtf8().strip())
                 .collect(Collectors.joining(","));
@@ -159,19 +160,19 @@ final class DiscoveryService implements AutoCloseable {
     }
 
     private List<KeyValue> range(String from, String end) throws BootstrapException {
-        return ask(keys -> keys.range(RangeRequest.newBuilder()
+        return callWithRetry(kvStub -> kvStub.range(RangeRequest.newBuilder()
                         .setKey(ByteString.copyFromUtf8(root + from))
                         .setRangeEnd(ByteString.copyFromUtf8(root + end))
                         .build()))
                 .getKvsList();
     }
 
-    /** Asks one endpoint after another until there is an answer. */
-    private <T> T ask(Function<KVGrpc.KVBlockingStub, T> request) throws BootstrapException {
+    /** Runs a request, failing over between the endpoints until it succeeds or is permanently rejected. */
+    private <T> T callWithRetry(Function<KVGrpc.KVBlockingStub, T> request) throws BootstrapException {
         while (true) {
-            ManagedChannel channel = channels.get(current);
+            ManagedChannel channel = channels.get(currentChannel);
             try {
-                return request.apply(keys(channel));
+                return request.apply(kvStub(channel));
             } catch (StatusRuntimeException e) {
                 Status.Code code = e.getStatus().getCode();
                 if (code == Status.Code.PERMISSION_DENIED || code == Status.Code.INVALID_ARGUMENT) {
@@ -181,36 +182,36 @@ final class DiscoveryService implements AutoCloseable {
                         .addKeyValue("endpoint", channel.authority())
                         .addKeyValue("error", e.getMessage())
                         .log("retry connecting to discovery service");
-                current = (current + 1) % channels.size();
-                pause();
+                currentChannel = (currentChannel + 1) % channels.size();
+                sleep();
             }
         }
     }
 
-    private KVGrpc.KVBlockingStub keys(ManagedChannel channel) {
-        long limitMillis = discovery.pace().requestTimeout().toMillis();
-        KVGrpc.KVBlockingStub keys =
-                KVGrpc.newBlockingStub(channel).withDeadlineAfter(limitMillis, TimeUnit.MILLISECONDS);
+    private KVGrpc.KVBlockingStub kvStub(ManagedChannel channel) {
+        long timeoutMillis = discovery.pace().requestTimeout().toMillis();
+        KVGrpc.KVBlockingStub kvStub =
+                KVGrpc.newBlockingStub(channel).withDeadlineAfter(timeoutMillis, TimeUnit.MILLISECONDS);
         if (discovery.access().user().isEmpty()) {
-            return keys;
+            return kvStub;
         }
         Metadata headers = new Metadata();
         headers.put(
                 TOKEN,
                 AuthGrpc.newBlockingStub(channel)
-                        .withDeadlineAfter(limitMillis, TimeUnit.MILLISECONDS)
+                        .withDeadlineAfter(timeoutMillis, TimeUnit.MILLISECONDS)
                         .authenticate(AuthenticateRequest.newBuilder()
                                 .setName(discovery.access().user())
                                 .setPassword(discovery.access().password())
                                 .build())
                         .getToken());
-        return keys.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers));
+        return kvStub.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers));
     }
 
-    /** Waits a moment, unless the thread is interrupted. */
-    private void pause() throws BootstrapException {
+    /** Sleeps for the retry interval. */
+    private void sleep() throws BootstrapException {
         try {
-            var _ = channels.getFirst().awaitTermination(PAUSE_MILLIS, TimeUnit.MILLISECONDS);
+            var _ = channels.getFirst().awaitTermination(RETRY_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new BootstrapException("discovery: interrupted", e);
