@@ -87,7 +87,7 @@ final class ClientPort {
                 .limits(limits(config))
                 .budget(outside.budget())
                 .observer(outside.wire())
-                .reusePort(config.sockets().reusePort());
+                .reusePort(config.reusePort());
         ServerConfig.Requests requests = config.requests();
         RequestObserver observer = outside.requests();
         Tokens tokens = outside.tokens();

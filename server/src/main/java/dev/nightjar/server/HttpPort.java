@@ -40,7 +40,7 @@ final class HttpPort {
                 .limits(ClientPort.limits(config))
                 .budget(budget)
                 .http(pages)
-                .reusePort(config.sockets().reusePort());
+                .reusePort(config.reusePort());
         ListenAddresses.places(urls).forEach(builder::listen);
         if (ServerUrl.firstSecure(urls) != null) {
             builder.tls(PortTls.forClients(config));

@@ -28,7 +28,7 @@ final class ListenAddresses {
      * @throws StartFailure if so
      */
     static void requireFree(ServerConfig config) throws StartFailure {
-        if (config.sockets().reusePort()) {
+        if (config.reusePort()) {
             return;
         }
         for (List<ServerUrl> urls : List.of(

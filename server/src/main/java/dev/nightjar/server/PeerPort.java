@@ -94,7 +94,7 @@ final class PeerPort implements AutoCloseable {
             WireServer.Builder builder = connections
                     .serveOn(WireServer.builder(loops), Math.max(1, DescriptorLimit.get() / SHARE_OF_DESCRIPTORS))
                     .http(pages)
-                    .reusePort(config.sockets().reusePort());
+                    .reusePort(config.reusePort());
             ListenAddresses.places(urls).forEach(builder::listen);
             ServerUrl secure = ServerUrl.firstSecure(urls);
             if (secure != null) {

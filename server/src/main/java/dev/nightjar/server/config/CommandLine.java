@@ -11,12 +11,11 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads arguments by the rules of Go's flag package, which scripts for etcd rely on. Stateless.
+ * Parses the command line by the rules of Go's {@code flag} package, on which scripts for etcd rely.
  *
- * <p>{@code -flag} and {@code --flag} are equal; a value follows after {@code =} or as the next word; a boolean flag
- * takes a value only after {@code =}; the last of several wins; reading stops at the first word that is no flag, and
- * after {@code --}. A flag that is not given is taken from the environment, see {@link Environment}. If there is a
- * {@link ConfigFile}, it alone counts.
+ * <p>{@code -flag} and {@code --flag} are equivalent. A value follows {@code =} or is the next argument; boolean flags
+ * take a value only after {@code =}. The last occurrence wins. Parsing stops at the first non-flag argument or after
+ * {@code --}. Unset flags are taken from the {@link Environment}. A {@link ConfigFile} replaces both sources.
  */
 public final class CommandLine {
     private static final String LOADED = "loaded server configuration, other configuration command line flags and"
@@ -31,45 +30,30 @@ public final class CommandLine {
 
     private CommandLine() {}
 
-    /** Reads {@code arguments} and {@code environment}; touches neither. */
+    /** Parses and validates the arguments and the environment. Errors are reported in the result, not thrown. */
     public static StartRequest read(List<String> arguments, Map<String, String> environment) {
-        CommandLine line = new CommandLine();
+        CommandLine commandLine = new CommandLine();
         try {
-            line.parse(arguments);
+            commandLine.parse(arguments);
         } catch (ConfigException e) {
             return new StartRequest.Malformed(e.getMessage());
         }
-        if (line.help) {
+        if (commandLine.help) {
             return new StartRequest.Help();
         }
-        List<StartRequest.Notice> notices = new ArrayList<>();
-        if (line.leftOver != null) {
-            notices.add(failure("\"" + line.leftOver + "\" is not a valid flag"));
-            return new StartRequest.Unusable(List.copyOf(notices));
+        if (commandLine.leftOver != null) {
+            return new StartRequest.Unusable(List.of(failure("\"" + commandLine.leftOver + "\" is not a valid flag")));
         }
-        if (line.values.get(ProcessFlags.VERSION)) {
+        if (commandLine.values.get(Flags.VERSION)) {
             return new StartRequest.Version();
         }
+        List<StartRequest.Notice> notices = new ArrayList<>();
         try {
-            FlagValues values = line.values;
-            String file = configFile(line.values, environment);
-            if (!file.isEmpty()) {
-                values = ConfigFile.read(file);
-                notices.add(new StartRequest.Notice(LogLevel.INFO, LOADED, Map.of("path", file)));
-            }
-            if (!file.isEmpty() || Environment.apply(environment, values, notices)) {
-                String wrongLevel = wrongLogLevel(values.get(LogFlags.LOG_LEVEL));
-                if (wrongLevel != null) {
-                    return new StartRequest.Panic(List.copyOf(notices), wrongLevel);
-                }
-                ServerConfig config = ConfigReader.read(values);
-                notices.addAll(ConfigReader.remarks(values, config));
-                return new StartRequest.Serve(config, List.copyOf(notices));
-            }
+            return resolve(commandLine.values, environment, notices);
         } catch (ConfigException e) {
             notices.add(failure(e.getMessage()));
+            return new StartRequest.Unusable(List.copyOf(notices));
         }
-        return new StartRequest.Unusable(List.copyOf(notices));
     }
 
     /** Returns a copy of {@code arguments} in which secret values are replaced by {@code ***}. */
@@ -90,24 +74,34 @@ public final class CommandLine {
         return redacted;
     }
 
-    /** The file that holds in place of flags and variables; empty if there is none. */
-    private static String configFile(FlagValues values, Map<String, String> environment) {
-        String file = values.get(ProcessFlags.CONFIG_FILE);
-        return file.isEmpty() ? Environment.valueOf(ProcessFlags.CONFIG_FILE, environment) : file;
-    }
-
-    /** What is wrong with a log level; null if nothing is. */
-    private static @Nullable String wrongLogLevel(String level) {
-        try {
-            var _ = LogLevel.parse(level);
-            return null;
-        } catch (ConfigException e) {
-            return e.getMessage();
+    /** Builds the configuration from the configuration file if there is one, otherwise from flags and environment. */
+    private static StartRequest resolve(
+            FlagValues flags, Map<String, String> environment, List<StartRequest.Notice> notices)
+            throws ConfigException {
+        String file = flags.get(Flags.CONFIG_FILE);
+        if (file.isEmpty()) {
+            file = Environment.valueOf(Flags.CONFIG_FILE, environment);
         }
+        FlagValues values = flags;
+        if (!file.isEmpty()) {
+            values = ConfigFile.read(file);
+            notices.add(new StartRequest.Notice(LogLevel.INFO, LOADED, Map.of("path", file)));
+        } else if (!Environment.apply(environment, values, notices)) {
+            return new StartRequest.Unusable(List.copyOf(notices));
+        }
+        try {
+            var _ = LogLevel.parse(values.get(Flags.LOG_LEVEL));
+        } catch (ConfigException e) {
+            return new StartRequest.Panic(List.copyOf(notices), e.getMessage()); // etcd panics on an unknown log level
+        }
+        ConfigReader reader = new ConfigReader(values);
+        ServerConfig config = reader.read();
+        notices.addAll(reader.warnings(config));
+        return new StartRequest.Serve(config, List.copyOf(notices));
     }
 
     private static StartRequest.Notice failure(String error) {
-        return new StartRequest.Notice(LogLevel.WARN, "failed to verify flags", Map.of("error", error));
+        return StartRequest.Notice.warning("failed to verify flags", "error", error);
     }
 
     private void parse(List<String> arguments) throws ConfigException {
@@ -127,7 +121,7 @@ public final class CommandLine {
         }
     }
 
-    /** Takes in one flag; returns how many of the following words it used up. */
+    /** Parses one flag and returns the number of following arguments that it consumed. */
     private int flag(String word, @Nullable String following) throws ConfigException {
         String body = word.substring(word.startsWith("--") ? 2 : 1);
         if (body.isEmpty() || body.startsWith("-") || body.startsWith("=")) {
@@ -135,13 +129,13 @@ public final class CommandLine {
         }
         int equals = body.indexOf('=');
         String name = equals < 0 ? body : body.substring(0, equals);
-        Flag<?> flag = FlagTable.BY_NAME.get(name);
+        Flag<?> flag = Flags.BY_NAME.get(name);
         if (flag == null) {
             if (name.equals("help") || name.equals("h")) {
                 help = true;
                 return 0;
             }
-            if (FlagTable.IGNORED.contains(name)) {
+            if (Flags.IGNORED.contains(name)) {
                 return 0;
             }
             throw new ConfigException("flag provided but not defined: -" + name);

@@ -4,17 +4,20 @@
  */
 package dev.nightjar.server.config;
 
-/** A setting that cannot be used; the message is the sentence the operator sees. */
-public final class ConfigException extends Exception {
-    private final String sentence;
+import java.util.Objects;
 
-    public ConfigException(String sentence) {
-        super(sentence);
-        this.sentence = sentence;
+/** An invalid setting. The message is shown to the operator as is. */
+public final class ConfigException extends Exception {
+
+    private static final long serialVersionUID = 1L;
+
+    public ConfigException(String message) {
+        super(message);
     }
 
+    /** Returns the message, which is never null. */
     @Override
     public String getMessage() {
-        return sentence;
+        return Objects.requireNonNull(super.getMessage());
     }
 }

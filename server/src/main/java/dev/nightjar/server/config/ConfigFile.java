@@ -16,46 +16,79 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.snakeyaml.engine.v2.api.Load;
+import org.snakeyaml.engine.v2.api.LoadSettings;
+import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
+import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
+import org.snakeyaml.engine.v2.nodes.Tag;
+import org.snakeyaml.engine.v2.schema.FailsafeSchema;
 
 /**
- * A file with settings, in the form that etcd reads. Stateless.
+ * Reads etcd's YAML configuration file.
  *
- * <p>Most keys are the flags' names; some are in mappings of their own. A key without value leaves the default, a key
- * that is not known means nothing. Lists may be texts with commas. A duration is a whole number of nanoseconds, or as
- * on the command line.
+ * <p>Most keys are flag names; some are nested (see {@link Flag#key}). Unknown keys and keys without a value are
+ * ignored. A list may be a comma-separated string, and a duration may be an integer number of nanoseconds.
  */
 final class ConfigFile {
     private static final Pattern WHOLE_NUMBER = Pattern.compile("[+-]?\\d+");
 
-    /** An address that no machine has. */
+    /** An address in TEST-NET-1, used to look up the default route. */
     private static final InetSocketAddress ELSEWHERE = new InetSocketAddress("192.0.2.1", 9);
 
-    /** What YAML also calls true and false. */
+    /** The additional boolean literals of YAML 1.1. */
     private static final Map<String, String> BOOLS = Map.of("yes", "true", "on", "true", "no", "false", "off", "false");
 
     private ConfigFile() {}
 
     static FlagValues read(String path) throws ConfigException {
-        Map<?, ?> settings = YamlText.mapping(text(path));
+        Map<?, ?> settings = parseYaml(text(path));
         FlagValues values = new FlagValues();
-        for (Flag<?> flag : FlagTable.ALL) {
+        for (Flag<?> flag : Flags.ALL) {
             String value = flag.key().isEmpty() ? null : find(settings, flag.key());
             if (value != null) {
                 set(values, flag, value);
             }
         }
-        if (!values.isSet(ClusterFlags.ADVERTISE_CLIENT_URLS)) {
-            values.set(ClusterFlags.ADVERTISE_CLIENT_URLS, advertised(values.get(MemberFlags.LISTEN_CLIENT_URLS)));
+        if (!values.isSet(Flags.ADVERTISE_CLIENT_URLS)) {
+            values.set(Flags.ADVERTISE_CLIENT_URLS, advertised(values.get(Flags.LISTEN_CLIENT_URLS)));
         }
         return values;
     }
 
+    /** Parses a YAML or JSON mapping, leaving all scalars as strings. For duplicate keys the last value wins. */
+    static Map<?, ?> parseYaml(String text) throws ConfigException {
+        LoadSettings settings = LoadSettings.builder()
+                .setSchema(new FailsafeSchema())
+                .setTagConstructors(Map.of(Tag.NULL, _ -> ""))
+                .setAllowDuplicateKeys(true)
+                .build();
+        Object loaded;
+        try {
+            loaded = new Load(settings).loadFromString(text);
+        } catch (MarkedYamlEngineException e) {
+            Optional<Integer> line = e.getProblemMark().map(mark -> mark.getLine() + 1);
+            throw new ConfigException("yaml: line " + line.orElse(1) + ": " + e.getProblem());
+        } catch (StackOverflowError e) {
+            throw new ConfigException("yaml: nesting is too deep");
+        } catch (YamlEngineException e) {
+            throw new ConfigException("yaml: " + e.getMessage());
+        }
+        if (loaded.equals("")) {
+            return Map.of();
+        }
+        if (loaded instanceof Map<?, ?> mapping) {
+            return mapping;
+        }
+        throw new ConfigException("yaml: expected a mapping at the top level");
+    }
+
     /**
-     * What clients are told if the file does not say it, which flags do not allow: the default, but for a server that
-     * listens on all addresses the one that other machines see, if there is one.
+     * Returns the client URL to advertise if the file sets none. For a listener on 0.0.0.0 this is the local address of
+     * the default route; otherwise it is empty, which selects the flag's default.
      */
     private static String advertised(List<ServerUrl> listen) {
         ServerUrl first = listen.getFirst();
@@ -63,11 +96,11 @@ final class ConfigFile {
             return "";
         }
         try (DatagramSocket socket = new DatagramSocket()) {
-            socket.connect(ELSEWHERE); // sends nothing, but chooses the way there
+            socket.connect(ELSEWHERE); // selects a route without sending anything
             String host = socket.getLocalAddress().getHostAddress();
             return new ServerUrl(ServerUrl.Scheme.HTTP, host, first.port(), "").toString();
         } catch (SocketException | UncheckedIOException e) {
-            return ""; // no network
+            return ""; // no default route
         }
     }
 
@@ -83,7 +116,7 @@ final class ConfigFile {
         }
     }
 
-    /** The value of a key with dots, null if there is none. */
+    /** Returns the value at a dotted path, or null if it is unset. */
     private static @Nullable String find(Map<?, ?> settings, String key) throws ConfigException {
         int dot = key.indexOf('.');
         Object value = settings.get(dot < 0 ? key : key.substring(0, dot));
@@ -105,8 +138,8 @@ final class ConfigFile {
     }
 
     private static void set(FlagValues values, Flag<?> flag, String text) throws ConfigException {
-        if (flag.equals(ProcessFlags.V2_DEPRECATION)) {
-            values.set(flag, flag.defaultText()); // whatever it was: files outlive the phases
+        if (flag.equals(Flags.V2_DEPRECATION)) {
+            values.set(flag, flag.defaultText()); // old files may name a phase that no longer exists
             return;
         }
         String value = text;
@@ -121,7 +154,7 @@ final class ConfigFile {
             if (flag.type() == FlagType.URLS) {
                 throw new ConfigException("unexpected error setting up " + flag.name() + ": " + e.getMessage());
             }
-            if (flag.equals(ClusterFlags.INITIAL_CLUSTER_STATE)) {
+            if (flag.equals(Flags.INITIAL_CLUSTER_STATE)) {
                 throw new ConfigException("unexpected clusterState \"" + text + "\"");
             }
             throw new ConfigException("invalid value \"" + text + "\" for " + flag.key() + ": " + e.getMessage());

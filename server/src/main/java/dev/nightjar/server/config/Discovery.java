@@ -8,35 +8,19 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Where a new member learns of the others if they are not listed for it. An immutable value.
+ * Settings for bootstrapping through a discovery service or DNS SRV records instead of a static member list.
  *
- * @param token what the new cluster is called at the endpoints
- * @param endpoints servers of another cluster that bring the members together; empty for none
- * @param srv domain whose records name the members; empty for none
- * @param srvName what is added to the service in these records
- * @param pace how long things may take there
- * @param access how the member shows who it is there
+ * @param endpoints endpoints of the discovery service; empty if it is not used
+ * @param srv the DNS domain; empty if SRV discovery is not used
+ * @param srvName suffix of the service name in the SRV records
  */
 public record Discovery(String token, List<String> endpoints, String srv, String srvName, Pace pace, Access access) {
 
-    /**
-     * @param dialTimeout how long a connection may take
-     * @param requestTimeout how long a request may take
-     * @param keepaliveTime time without traffic after which a connection is tried
-     * @param keepaliveTimeout how long the answer to that may take
-     */
+    /** Timeouts of the discovery client. */
     public record Pace(
             Duration dialTimeout, Duration requestTimeout, Duration keepaliveTime, Duration keepaliveTimeout) {}
 
-    /**
-     * @param insecureTransport whether there is no TLS
-     * @param insecureSkipTlsVerify whether any certificate is taken for theirs
-     * @param cert the certificate to show
-     * @param key its private key
-     * @param cacert authorities that may have signed their certificates
-     * @param user user to log in as
-     * @param password that user's password
-     */
+    /** TLS settings and credentials of the discovery client. Unset values are empty. */
     public record Access(
             boolean insecureTransport,
             boolean insecureSkipTlsVerify,
@@ -46,14 +30,14 @@ public record Discovery(String token, List<String> endpoints, String srv, String
             String user,
             String password) {
 
-        /** Keeps the password out of log lines. */
+        /** Omits the password. */
         @Override
         public String toString() {
             return "Access[user=" + user + "]";
         }
     }
 
-    /** Whether there is any. */
+    /** Returns whether either kind of discovery is configured. */
     public boolean isGiven() {
         return !endpoints.isEmpty() || !srv.isEmpty();
     }

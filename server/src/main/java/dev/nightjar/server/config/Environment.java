@@ -11,20 +11,17 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * The environment as a source of flag values. Stateless.
+ * Reads flag values from environment variables.
  *
- * <p>Each flag may also be given as {@code NIGHTJAR_} or {@code ETCD_} and its name in capitals with underscores; where
- * both are set, the first holds. The command line and the environment may not name the same flag. Other variables with
- * these prefixes are probably mistakes: they are noted and otherwise ignored.
+ * <p>A variable is named {@code ETCD_} or {@code NIGHTJAR_} followed by the flag name in upper case with underscores;
+ * {@code NIGHTJAR_} takes precedence. Setting a flag both on the command line and in the environment is an error.
+ * Unknown variables with these prefixes cause a warning.
  */
 final class Environment {
     private static final List<String> PREFIXES = List.of("ETCD_", "NIGHTJAR_");
 
-    /** Flags that an environment cannot usefully set. */
-    private static final Set<Flag<?>> LINE_ONLY = Set.of(ProcessFlags.VERSION);
-
-    /** Variables of the start script. */
-    private static final Set<String> OF_THE_SCRIPT = Set.of("NIGHTJAR_JAVA_OPTS");
+    /** Read by the start script, so it is not reported as unrecognized. */
+    private static final String JAVA_OPTS = "NIGHTJAR_JAVA_OPTS";
 
     private static final String CONFLICT = "conflicting environment variable is shadowed by corresponding command-line"
             + " flag (either unset environment variable or disable flag))";
@@ -32,17 +29,19 @@ final class Environment {
     private Environment() {}
 
     /**
-     * Adds to {@code values} what the environment says about flags that are not set.
+     * Adds the values from the environment to {@code values}.
      *
-     * @param notices where lines for the log are added
-     * @return false if a flag was given twice; the last notice tells which
+     * @param notices receives the messages to log
+     * @return false if a variable conflicts with a command-line flag; the last notice names it
      */
     static boolean apply(Map<String, String> environment, FlagValues values, List<StartRequest.Notice> notices)
             throws ConfigException {
         Set<Flag<?>> onCommandLine = values.flags();
-        Map<String, String> ours = ofOurs(environment);
+        Map<String, String> ours = new TreeMap<>(environment);
+        ours.keySet()
+                .removeIf(name -> name.equals(JAVA_OPTS) || PREFIXES.stream().noneMatch(name::startsWith));
         for (String prefix : PREFIXES) {
-            for (Flag<?> flag : FlagTable.ALL) {
+            for (Flag<?> flag : Flags.ALL) {
                 String variable = flag.variable(prefix);
                 String value = ours.getOrDefault(variable, "");
                 if (value.isEmpty()) {
@@ -64,14 +63,12 @@ final class Environment {
                 ours.remove(variable);
             }
         }
-        ours.forEach((variable, value) -> notices.add(new StartRequest.Notice(
-                LogLevel.WARN,
-                "unrecognized environment variable",
-                Map.of("environment-variable", variable + "=" + value))));
+        ours.forEach((variable, value) -> notices.add(StartRequest.Notice.warning(
+                "unrecognized environment variable", "environment-variable", variable + "=" + value)));
         return true;
     }
 
-    /** What the environment says about {@code flag}, empty if nothing. */
+    /** Returns the flag's value in the environment, or an empty string if it is unset. */
     static String valueOf(Flag<?> flag, Map<String, String> environment) {
         String value = "";
         for (String prefix : PREFIXES) {
@@ -81,19 +78,8 @@ final class Environment {
         return value;
     }
 
-    /** Whether a variable can stand in for {@code flag}. */
     static boolean settable(Flag<?> flag) {
-        return !LINE_ONLY.contains(flag);
-    }
-
-    private static Map<String, String> ofOurs(Map<String, String> environment) {
-        Map<String, String> ours = new TreeMap<>();
-        environment.forEach((variable, value) -> {
-            if (PREFIXES.stream().anyMatch(variable::startsWith) && !OF_THE_SCRIPT.contains(variable)) {
-                ours.put(variable, value);
-            }
-        });
-        return ours;
+        return !flag.equals(Flags.VERSION);
     }
 
     private static void set(Flag<?> flag, String variable, String value, FlagValues values) throws ConfigException {

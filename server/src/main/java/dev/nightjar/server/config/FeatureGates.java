@@ -13,21 +13,21 @@ import java.util.StringJoiner;
 import java.util.TreeMap;
 
 /**
- * What is switched on and off by names that etcd gave it while it is on trial. An immutable value.
+ * etcd's feature gates. Immutable.
  *
- * @param given those that were given; a group stands for all in it that were not
+ * @param given the explicitly set gates, with {@code AllAlpha} and {@code AllBeta} expanded
  */
 public record FeatureGates(SortedMap<String, Boolean> given) {
-    /** Members compare what is left after compactions. */
+    /** Periodically compare compaction hashes across members. */
     public static final String COMPACT_HASH_CHECK = "CompactHashCheck";
 
-    /** A member compares itself with the others before it serves. */
+    /** Compare this member's hash with its peers' before serving clients. */
     public static final String INITIAL_CORRUPT_CHECK = "InitialCorruptCheck";
 
     static final String LEASE_CHECKPOINT = "LeaseCheckpoint";
     static final String LEASE_CHECKPOINT_PERSIST = "LeaseCheckpointPersist";
 
-    /** Off if nothing is said, except {@link #COMPACT_HASH_CHECK}: the hashes are computed in any case. */
+    /** Disabled by default, except {@link #COMPACT_HASH_CHECK}, whose hashes are computed anyway. */
     private static final Set<String> ALPHA = Set.of(
             COMPACT_HASH_CHECK,
             INITIAL_CORRUPT_CHECK,
@@ -37,7 +37,7 @@ public record FeatureGates(SortedMap<String, Boolean> given) {
             "SetMemberLocalAddr",
             "StopGRPCServiceOnDefrag");
 
-    /** On if nothing is said. */
+    /** Enabled by default. */
     private static final Set<String> BETA = Set.of("FastLeaseKeepAlive", "TxnModeWriteWithSharedBuffer");
 
     private static final Map<String, Set<String>> GROUPS = Map.of("AllAlpha", ALPHA, "AllBeta", BETA);
@@ -46,7 +46,7 @@ public record FeatureGates(SortedMap<String, Boolean> given) {
         given = Collections.unmodifiableSortedMap(new TreeMap<>(given));
     }
 
-    /** Reads {@code name=bool,name=bool,…}. */
+    /** Parses {@code name=bool,name=bool}. */
     static FeatureGates parse(String text) throws ConfigException {
         SortedMap<String, Boolean> given = new TreeMap<>();
         for (String part : text.split(",", -1)) {
@@ -82,12 +82,11 @@ public record FeatureGates(SortedMap<String, Boolean> given) {
         }
     }
 
-    /** Whether {@code name} is on. */
     public boolean isOn(String name) {
         return given.getOrDefault(name, BETA.contains(name) || name.equals(COMPACT_HASH_CHECK));
     }
 
-    /** All there are, each with its stage as etcd calls it. */
+    /** Returns the stage ({@code ALPHA} or {@code BETA}) of every gate, by name. */
     public static Map<String, String> stages() {
         Map<String, String> stages = new HashMap<>(Map.of("AllAlpha", "ALPHA", "AllBeta", "BETA"));
         ALPHA.forEach(name -> stages.put(name, "ALPHA"));
@@ -95,7 +94,7 @@ public record FeatureGates(SortedMap<String, Boolean> given) {
         return stages;
     }
 
-    /** Those that were given, in the form that {@link #parse} reads. */
+    /** Returns the explicitly set gates in flag syntax. */
     public String text() {
         StringJoiner gates = new StringJoiner(",");
         given.forEach((name, on) -> gates.add(name + "=" + on));

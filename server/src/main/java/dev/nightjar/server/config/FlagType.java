@@ -7,26 +7,21 @@ package dev.nightjar.server.config;
 import java.math.BigInteger;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
 
-/**
- * A kind of flag value: how its text is read, and what help calls it. Stateless.
- *
- * @param <T> what the text becomes
- */
+/** The type of a flag: a parser that follows Go's syntax, and a label for the reference page. */
 final class FlagType<T> {
     static final FlagType<String> STRING = new FlagType<>("string", text -> text);
-    static final FlagType<Boolean> BOOL = new FlagType<>("bool", FlagType::bool);
+    static final FlagType<Boolean> BOOL = new FlagType<>("bool", FlagType::parseBool);
     static final FlagType<Duration> DURATION = new FlagType<>("duration", GoDuration::parse);
     static final FlagType<List<ServerUrl>> URLS =
             new FlagType<>("URL list", text -> text.isEmpty() ? List.of() : ServerUrl.parseList(text));
     static final FlagType<List<String>> LIST =
             new FlagType<>("list", text -> text.isEmpty() ? List.of() : List.of(text.split(",", -1)));
 
-    /** Each once, and in order. */
-    static final FlagType<List<String>> WORDS = new FlagType<>(
+    /** A list that is sorted and deduplicated. */
+    static final FlagType<List<String>> SORTED_SET = new FlagType<>(
             "list", text -> text.isEmpty() ? List.of() : List.copyOf(new TreeSet<>(List.of(text.split(",", -1)))));
 
     static final FlagType<List<String>> ORIGINS = new FlagType<>(
@@ -37,21 +32,7 @@ final class FlagType<T> {
     static final FlagType<Long> UINT = new FlagType<>("uint", text -> number(text, BigInteger.ZERO, Long.MAX_VALUE));
     static final FlagType<Long> UINT32 = new FlagType<>("uint32", text -> number(text, BigInteger.ZERO, 0xffff_ffffL));
 
-    private static final Map<String, Boolean> BOOLS = Map.ofEntries(
-            Map.entry("1", true),
-            Map.entry("t", true),
-            Map.entry("T", true),
-            Map.entry("true", true),
-            Map.entry("TRUE", true),
-            Map.entry("True", true),
-            Map.entry("0", false),
-            Map.entry("f", false),
-            Map.entry("F", false),
-            Map.entry("false", false),
-            Map.entry("FALSE", false),
-            Map.entry("False", false));
-
-    /** Go's integer literals: decimal, or with a prefix for another base; underscores between digits. */
+    /** A Go integer literal, with optional base prefix and underscores. */
     private static final Pattern NUMBER =
             Pattern.compile("[+-]?(?:0[xX](?:_?[0-9a-fA-F])+|0[bB](?:_?[01])+|0[oO]?(?:_?[0-7])+|0|[1-9](?:_?[0-9])*)");
 
@@ -63,7 +44,7 @@ final class FlagType<T> {
         this.reader = reader;
     }
 
-    /** A flag that takes one of a few words. */
+    /** Returns a type that accepts one of the given values. */
     static FlagType<String> choice(String... words) {
         List<String> allowed = List.of(words);
         return new FlagType<>(String.join("|", allowed), text -> {
@@ -74,8 +55,8 @@ final class FlagType<T> {
         });
     }
 
-    /** A flag that takes some of a few words, and tells which it does not. */
-    static FlagType<String> phase(String... words) {
+    /** Returns a type that accepts a comma-separated selection of the given values. */
+    static FlagType<String> choices(String... words) {
         List<String> allowed = List.of(words);
         return new FlagType<>(String.join("|", allowed), text -> {
             for (String word : text.split(",", -1)) {
@@ -87,22 +68,22 @@ final class FlagType<T> {
         });
     }
 
-    /** Reads {@code text}; the exception's message is the reason alone, without flag name. */
+    /** Parses a value. The exception's message does not name the flag. */
     T parse(String text) throws ConfigException {
         return reader.read(text);
     }
 
-    /** What help calls it. */
     String label() {
         return label;
     }
 
-    private static Boolean bool(String text) throws ConfigException {
-        Boolean value = BOOLS.get(text);
-        if (value == null) {
-            throw new ConfigException("parse error");
-        }
-        return value;
+    /** Accepts the same literals as Go's {@code strconv.ParseBool}. */
+    private static Boolean parseBool(String text) throws ConfigException {
+        return switch (text) {
+            case "1", "t", "T", "true", "TRUE", "True" -> true;
+            case "0", "f", "F", "false", "FALSE", "False" -> false;
+            default -> throw new ConfigException("parse error");
+        };
     }
 
     private static Long number(String text, BigInteger least, long most) throws ConfigException {
@@ -136,7 +117,6 @@ final class FlagType<T> {
         return negative ? value.negate() : value;
     }
 
-    /** Makes a value of a text. */
     @FunctionalInterface
     private interface Reader<T> {
         T read(String text) throws ConfigException;

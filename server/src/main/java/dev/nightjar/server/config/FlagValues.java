@@ -9,22 +9,20 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Values by flag while the configuration is being gathered; what is not set has its default. Mutable, used by one
- * thread at the start. A text is read when it is set, so a value that is in here is well formed.
- */
+/** Parsed flag values; an unset flag has its default. Not thread-safe. */
 final class FlagValues {
     private final Map<Flag<?>, Object> set = new LinkedHashMap<>();
 
     static FlagValues of(Map<String, String> flags) throws ConfigException {
         FlagValues values = new FlagValues();
         for (Map.Entry<String, String> entry : flags.entrySet()) {
-            Flag<?> flag = FlagTable.BY_NAME.get(entry.getKey());
+            Flag<?> flag = Flags.BY_NAME.get(entry.getKey());
             if (flag == null) {
                 throw new ConfigException("flag provided but not defined: -" + entry.getKey());
             }
             try {
-                values.set.put(flag, flag.type().parse(entry.getValue())); // an empty list of URLs stays empty
+                values.set.put(
+                        flag, flag.type().parse(entry.getValue())); // unlike in set(), an empty URL list stays empty
             } catch (ConfigException e) {
                 throw new ConfigException(
                         "invalid value \"" + entry.getValue() + "\" for flag -" + flag.name() + ": " + e.getMessage());
@@ -33,26 +31,22 @@ final class FlagValues {
         return values;
     }
 
-    /**
-     * Reads and keeps a value, in place of an earlier one. Of URLs an empty text means the default. The exception tells
-     * the reason alone.
-     */
+    /** Parses and stores a value. An empty URL list selects the default. The exception does not name the flag. */
     void set(Flag<?> flag, String text) throws ConfigException {
         Object value = flag.type().parse(text.isEmpty() && flag.type() == FlagType.URLS ? flag.defaultText() : text);
         set.put(flag, value);
     }
 
-    /** Whether it was given. */
     boolean isSet(Flag<?> flag) {
         return set.containsKey(flag);
     }
 
-    /** Those that were given so far. */
+    /** Returns a copy of the flags that are set. */
     Set<Flag<?>> flags() {
         return Set.copyOf(set.keySet());
     }
 
-    @SuppressWarnings("unchecked") // set() reads the value with the flag's own type
+    @SuppressWarnings("unchecked") // values are parsed with the flag's own type
     <T> T get(Flag<T> flag) {
         @Nullable Object value = set.get(flag);
         if (value != null) {

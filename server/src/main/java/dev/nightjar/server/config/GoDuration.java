@@ -9,8 +9,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Durations in the text form of Go, which flags take and log lines show: {@code 1h30m}, {@code 1.5s}, {@code -20ms}. A
- * stateless helper. The range is that of a signed 64-bit number of nanoseconds, about 292 years.
+ * Parses and formats durations in Go syntax, such as {@code 1h30m}, {@code 1.5s} or {@code -20ms}. The range is that of
+ * a signed 64-bit nanosecond count, about 292 years.
  */
 public final class GoDuration {
     private static final Pattern WHOLE = Pattern.compile("[+-]?(?:(?:\\d+\\.?\\d*|\\.\\d+)(?:ns|us|µs|μs|ms|s|m|h))+");
@@ -20,12 +20,12 @@ public final class GoDuration {
     private static final long MILLI = 1_000_000L;
     private static final long SECOND = 1_000_000_000L;
 
-    /** A fraction up to here has room for another digit. */
+    /** The largest fraction that can take another digit without overflow. */
     private static final long MOST_FRACTION = Long.MAX_VALUE / 10 - 1;
 
     private GoDuration() {}
 
-    /** Reads {@code text}; a bare {@code 0} needs no unit. */
+    /** Parses a duration. Only {@code 0} may omit the unit. */
     public static Duration parse(String text) throws ConfigException {
         String unsigned = text.startsWith("-") || text.startsWith("+") ? text.substring(1) : text;
         if (unsigned.equals("0")) {
@@ -46,10 +46,25 @@ public final class GoDuration {
         return Duration.ofNanos(text.startsWith("-") ? -nanos : nanos);
     }
 
+    /** Returns the error text of Go's {@code time.ParseDuration} for input that {@link #parse} rejects. */
+    static String describeParseError(String text) {
+        String number = "[+-]?(?:\\d+\\.?\\d*|\\.\\d+)";
+        Matcher unit = Pattern.compile(number + "([^\\d.]+).*").matcher(text);
+        String reason;
+        if (text.matches(number)) {
+            reason = "missing unit in duration";
+        } else if (unit.matches() && !unit.group(1).matches("ns|us|µs|μs|ms|s|m|h")) {
+            reason = "unknown unit \"" + unit.group(1) + "\" in duration";
+        } else {
+            reason = "invalid duration";
+        }
+        return "time: " + reason + " \"" + text + "\"";
+    }
+
     /**
-     * A number of units, rounded as Go does.
+     * Converts a decimal number of units to nanoseconds, rounding as Go does.
      *
-     * @throws ArithmeticException if it is out of range
+     * @throws ArithmeticException on overflow
      */
     private static long nanos(String number, long unit) {
         int point = number.indexOf('.');
@@ -66,12 +81,12 @@ public final class GoDuration {
         return Math.addExact(Math.multiplyExact(whole, unit), (long) (fraction * (unit / scale)));
     }
 
-    /** Writes {@code duration} as Go would. */
+    /** Formats a duration like Go's {@code Duration.String}. */
     public static String format(Duration duration) {
         return format(duration.toNanos());
     }
 
-    /** Writes a number of nanoseconds as Go would. */
+    /** Formats a nanosecond count like Go's {@code Duration.String}. */
     public static String format(long nanos) {
         if (nanos == 0) {
             return "0s";
@@ -80,7 +95,7 @@ public final class GoDuration {
         if (nanos < 0) {
             out.append('-');
         }
-        long rest = Math.abs(nanos); // Long.MIN_VALUE stays negative; the unsigned arithmetic below reads it right
+        long rest = Math.abs(nanos); // treated as unsigned below, which covers Long.MIN_VALUE
         if (Long.compareUnsigned(rest, SECOND) < 0) {
             appendSubSecond(out, rest);
             return out.toString();
@@ -110,7 +125,7 @@ public final class GoDuration {
         }
     }
 
-    /** {@code whole} and, unless it is zero, {@code fraction} with {@code digits} places, trailing zeros left out. */
+    /** Appends a decimal number whose fraction has {@code digits} digits, omitting trailing zeros. */
     private static void appendDecimal(StringBuilder out, long whole, long fraction, int digits) {
         out.append(whole);
         if (fraction == 0) {

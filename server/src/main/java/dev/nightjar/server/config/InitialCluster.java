@@ -22,10 +22,10 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The members a new cluster starts with. An immutable value.
+ * The members that a cluster is bootstrapped with. Immutable.
  *
- * @param members each member's peer URLs by name; names sorted, URLs sorted
- * @param token sets clusters with equal URLs apart; part of the ids
+ * @param members sorted peer URLs by member name
+ * @param token the value of {@code --initial-cluster-token}, which is hashed into the IDs
  */
 public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String token) {
 
@@ -33,7 +33,7 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
         members = Collections.unmodifiableSortedMap(new TreeMap<>(members));
     }
 
-    /** Reads {@code name=url,name=url,…}; a member with several URLs repeats its name. */
+    /** Parses {@code name=url,name=url}. A member with several URLs repeats its name. */
     public static InitialCluster parse(String text, String token) throws ConfigException {
         Map<String, List<String>> urlsByName = new LinkedHashMap<>();
         for (String part : text.split(",", -1)) {
@@ -51,20 +51,19 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
         return new InitialCluster(members, token);
     }
 
-    /** One member alone. */
     static InitialCluster single(String name, List<ServerUrl> peerUrls, String token) {
         return new InitialCluster(new TreeMap<>(Map.of(name, peerUrls)), token);
     }
 
     /**
-     * What must hold before a new member may start from this list: it is in there, with just the URLs that it
-     * advertises, and no URL stands twice. Host names count as equal if {@code resolver} finds the same addresses.
+     * Performs {@link #checkListed} and also verifies that the member is listed with exactly its advertised URLs. Host
+     * names are equivalent if they resolve to a common address.
      */
     public void checkMember(String name, List<ServerUrl> advertised, HostResolver resolver) throws ConfigException {
         checkSame(name, checkListed(name), advertised, resolver);
     }
 
-    /** What must hold of the list wherever a member starts: it is in there, and no URL stands twice. Returns its URLs. */
+    /** Verifies that the member is listed and that no URL occurs twice, and returns the member's URLs. */
     @CanIgnoreReturnValue
     public List<ServerUrl> checkListed(String name) throws ConfigException {
         List<ServerUrl> listed = members.get(name);
@@ -82,9 +81,9 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
         return listed;
     }
 
-    /** The name of the member that has just these URLs, null if there is none. */
+    /** Returns the name of the member with exactly these URLs, or null if there is none. */
     public @Nullable String nameOf(List<ServerUrl> urls, HostResolver resolver) {
-        // An exact match needs no lookup, which could wait for the name of a member that is down.
+        // Try an exact match first: resolving the name of a member that is down can block.
         String exact = firstMatch(urls, Set::of);
         return exact != null ? exact : firstMatch(urls, resolver);
     }
@@ -99,7 +98,7 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
         return null;
     }
 
-    /** Where all members but one are. */
+    /** Returns the peer URLs of all members except the named one. */
     public List<ServerUrl> urlsOfOthers(String name) {
         List<ServerUrl> urls = new ArrayList<>();
         members.forEach((each, theirs) -> urls.addAll(each.equals(name) ? List.of() : theirs));
@@ -131,7 +130,7 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
         return rest;
     }
 
-    /** The id of the member called {@code name}, which must be in the list. */
+    /** Returns the ID of a listed member. */
     public MemberId memberId(String name) {
         List<ServerUrl> urls = members.get(name);
         if (urls == null) {
@@ -140,12 +139,11 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
         return MemberIds.memberId(urls, token);
     }
 
-    /** The id of the cluster. */
     public long clusterId() {
         return MemberIds.clusterId(members.keySet().stream().map(this::memberId).toList());
     }
 
-    /** The form that {@link #parse} reads. */
+    /** Returns the members in flag syntax. */
     public String text() {
         List<String> parts = new ArrayList<>();
         members.forEach((name, urls) -> parts.add(named(name, urls)));
@@ -156,10 +154,10 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
         return urls.stream().map(url -> name + "=" + url).collect(Collectors.joining(","));
     }
 
-    /** Finds the addresses of a host name; none if there are none. */
+    /** Resolves a host name to its IP addresses; the result is empty for an unknown host. */
     @FunctionalInterface
     public interface HostResolver {
-        /** Asks the system. */
+        /** The system resolver, which may block. */
         HostResolver SYSTEM = host -> {
             try {
                 return Arrays.stream(InetAddress.getAllByName(host))
@@ -172,7 +170,7 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
 
         Set<String> addresses(String host);
 
-        /** Whether two URLs lead to one place. */
+        /** Returns whether two URLs are equal, or differ only in host names that resolve to a common address. */
         default boolean samePlace(ServerUrl a, ServerUrl b) {
             if (a.equals(b)) {
                 return true;

@@ -6,7 +6,7 @@ package dev.nightjar.server.config;
 
 import java.util.Locale;
 
-/** How grave a log line is, lowest first. */
+/** Log levels in ascending severity. */
 public enum LogLevel {
     DEBUG,
     INFO,
@@ -15,7 +15,7 @@ public enum LogLevel {
     PANIC,
     FATAL;
 
-    /** The names are zap's, which etcd's logs are written with. */
+    /** Accepts the level names of zap, etcd's logging library. */
     static LogLevel parse(String text) throws ConfigException {
         return switch (text.toLowerCase(Locale.ROOT)) {
             case "" -> INFO;
@@ -34,7 +34,7 @@ public enum LogLevel {
         throw new ConfigException("unrecognized level: \"" + text + "\"");
     }
 
-    /** As a log line and the flag spell it. */
+    /** Returns the name used in flags and log lines. */
     public String text() {
         return name().toLowerCase(Locale.ROOT);
     }

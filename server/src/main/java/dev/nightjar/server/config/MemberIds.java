@@ -13,17 +13,17 @@ import java.util.Collection;
 import java.util.List;
 
 /**
- * The ids of a new cluster, a pure function of its members' peer URLs and its token. A stateless helper.
+ * Derives member and cluster IDs in the same way as etcd.
  *
- * <p>Example: one member at {@code http://localhost:2380} with token {@code etcd-cluster} is {@code 8e9e05c52164694d}
- * in cluster {@code cdf818194e3a8c32}, here as with etcd.
+ * <p>For example, a single member at {@code http://localhost:2380} with token {@code etcd-cluster} has ID
+ * {@code 8e9e05c52164694d} in cluster {@code cdf818194e3a8c32}.
  */
 public final class MemberIds {
     private MemberIds() {}
 
     /**
-     * The first eight bytes of SHA-1 over the URLs, sorted and joined without separator, and the token. A member that is
-     * added later has the time in its place, as decimal seconds, so that each has an id of its own.
+     * Returns the first eight bytes of the SHA-1 of the sorted, concatenated URLs and the token. For a member added at
+     * run time, pass the Unix time in seconds as the token so that IDs are not reused.
      */
     public static MemberId memberId(List<ServerUrl> peerUrls, String token) {
         MessageDigest sha1 = sha1();
@@ -34,7 +34,7 @@ public final class MemberIds {
         return new MemberId(head(sha1));
     }
 
-    /** The first eight bytes of SHA-1 over the member ids, in ascending unsigned order, big-endian. */
+    /** Returns the first eight bytes of the SHA-1 of the big-endian member IDs in ascending unsigned order. */
     public static long clusterId(Collection<MemberId> members) {
         MessageDigest sha1 = sha1();
         for (MemberId member : members.stream().sorted().toList()) {

@@ -7,24 +7,15 @@ package dev.nightjar.server.config;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Everything a server is told at its start. An immutable value, one part for each concern; all parts are checked.
+ * The validated, immutable configuration of a server, created by {@link CommandLine#read} or {@link #of}. The help
+ * texts in {@link Flags} describe the settings; the comments here cover only what differs from the flags.
  *
- * @param member who this server is
- * @param cluster whom a new server starts with
- * @param peer where other members reach it
- * @param client where clients reach it
- * @param http what is served besides gRPC
- * @param raft the pace of the log
- * @param storage what is kept and how firmly
- * @param requests how large requests may be
- * @param log what is told, where and how
- * @param monitoring what is measured
- * @param sockets how ports are taken
- * @param features what is switched on and off by name
+ * @param reusePort whether listeners set {@code SO_REUSEPORT}
  * @param maxThrottleDelay maximum delay between slices of deferrable work; zero disables throttling
  */
 public record ServerConfig(
@@ -38,29 +29,23 @@ public record ServerConfig(
         Requests requests,
         Log log,
         Monitoring monitoring,
-        Sockets sockets,
+        boolean reusePort,
         FeatureGates features,
         Duration maxThrottleDelay) {
 
-    /** What etcd takes for a quota of zero: 2 GiB. */
+    /** The quota that applies when {@code --quota-backend-bytes} is 0, as in etcd. */
     public static final long DEFAULT_QUOTA_BYTES = 2L * 1024 * 1024 * 1024;
 
-    /**
-     * @param name the member's name, unique in its cluster
-     * @param dataDir where its files are
-     * @param walDir where the files of its log are instead; null if with the others
-     */
+    /** Builds a configuration from flag names (without dashes) and values. The environment is not consulted. */
+    public static ServerConfig of(Map<String, String> flags) throws ConfigException {
+        return new ConfigReader(FlagValues.of(flags)).read();
+    }
+
+    /** @param walDir a dedicated directory for the Raft log, or null to keep it in {@code dataDir} */
     public record Member(
             String name, Path dataDir, @Nullable Path walDir) {}
 
-    /**
-     * @param initial the members of a new cluster, with the token
-     * @param state whether the member starts the cluster or joins it; without meaning once it has data
-     * @param discovery where else a new member may learn of the others
-     * @param forceNew whether a member with data goes on alone, without those that it knew
-     * @param changes what is allowed when members come and go
-     * @param checks how often members compare themselves
-     */
+    /** Cluster settings. {@code initial}, {@code state} and {@code discovery} apply only to a member without data. */
     public record Cluster(
             InitialCluster initial,
             ClusterState state,
@@ -69,69 +54,50 @@ public record ServerConfig(
             Changes changes,
             Checks checks) {}
 
-    /**
-     * @param strict whether changes that would endanger the quorum are refused
-     * @param maxLearners most members that do not vote yet
-     */
+    /** Restrictions on membership changes. */
     public record Changes(boolean strict, long maxLearners) {}
 
     /**
-     * @param corruption time between two comparisons of all data, zero for never
-     * @param compactHash time between two comparisons of what compactions left
-     * @param downgrade time between two looks whether the cluster goes back to an older version
+     * Intervals of the periodic checks across members.
+     *
+     * @param corruption zero disables the full corruption check
      */
     public record Checks(Duration corruption, Duration compactHash, Duration downgrade) {}
 
-    /** Whether the cluster is there already. */
+    /** Whether a new member bootstraps a cluster or joins a running one. */
     public enum ClusterState {
-        NEW("new"),
-        EXISTING("existing");
+        NEW,
+        EXISTING;
 
-        private final String text;
-
-        ClusterState(String text) {
-            this.text = text;
-        }
-
-        /** As the flag spells it. */
+        /** Returns the flag value. */
         public String text() {
-            return text;
+            return name().toLowerCase(Locale.ROOT);
         }
     }
 
-    /**
-     * @param listenUrls where to listen for members
-     * @param advertiseUrls what other members are told to dial
-     * @param tls what is spoken where a URL asks for TLS
-     * @param links its own connections to other members
-     */
+    /** Peer traffic. {@code tls} applies to the listener. */
     public record Peer(List<ServerUrl> listenUrls, List<ServerUrl> advertiseUrls, TlsConfig tls, Links links) {}
 
     /**
-     * @param tls what it shows there, and whom it speaks with; {@code auto} tells that the others have made their
-     *     certificates themselves
-     * @param serverName whom the others' certificates are for; empty for the host of each URL
-     * @param silence how long nothing may come
+     * Outgoing peer connections.
+     *
+     * @param tls if {@code auto} is set, peers are expected to have self-signed certificates
+     * @param serverName the name that peer certificates must be valid for, or empty for the host of each URL
+     * @param silence time without inbound data after which a connection is considered dead
      */
     public record Links(TlsConfig tls, String serverName, Duration silence) {}
 
-    /**
-     * @param listenUrls where to listen for clients
-     * @param advertiseUrls what clients are told to dial
-     * @param grpc the terms of a connection
-     * @param auth how clients show who they are
-     * @param tls what is spoken where a URL asks for TLS
-     */
+    /** Client traffic. */
     public record Client(
             List<ServerUrl> listenUrls, List<ServerUrl> advertiseUrls, Grpc grpc, Auth auth, TlsConfig tls) {}
 
     /**
-     * @param listenUrls where to listen for HTTP alone; if there are any, the clients' other URLs serve gRPC alone
-     * @param metricsUrls where to listen for those who ask for metrics and health alone
-     * @param corsOrigins web origins that may ask, {@code *} for all
-     * @param hosts names by which plaintext requests may call the server, {@code *} for all
-     * @param gateway whether the API is served as JSON
-     * @param debugPages whether pages are served that tell what clients do
+     * HTTP endpoints.
+     *
+     * @param listenUrls HTTP-only listeners; if there are any, the client listeners serve only gRPC
+     * @param corsOrigins allowed origins, or {@code *} alone
+     * @param hosts allowed {@code Host} values for plaintext requests, or {@code *} alone
+     * @param debugPages whether {@code /debug/pprof/} and {@code /debug/watchers} are served
      */
     public record Http(
             List<ServerUrl> listenUrls,
@@ -141,21 +107,10 @@ public record ServerConfig(
             boolean gateway,
             boolean debugPages) {}
 
-    /**
-     * @param token kind and options of tokens, as given
-     * @param simpleTokenTtl how long a simple token lives without use
-     * @param bcryptCost strength of the hashes of passwords, 4 to 31
-     */
+    /** @param token the unparsed value of {@code --auth-token} */
     public record Auth(String token, Duration simpleTokenTtl, int bcryptCost) {}
 
-    /**
-     * @param keepaliveMinTime clients may not ping more often than this
-     * @param keepaliveInterval idle time after which the server pings, zero for never
-     * @param keepaliveTimeout how long the answer to a ping may take, zero for never pinging
-     * @param maxConcurrentStreams calls at a time on one connection, unsigned 32 bits
-     * @param maxUnreadBytes what may wait for clients that do not read, over all connections
-     * @param reflection whether tools may ask which methods there are
-     */
+    /** Client connection settings. Server pings are disabled if the keepalive interval or timeout is zero. */
     public record Grpc(
             Duration keepaliveMinTime,
             Duration keepaliveInterval,
@@ -164,14 +119,7 @@ public record ServerConfig(
             long maxUnreadBytes,
             boolean reflection) {}
 
-    /**
-     * @param heartbeatInterval how often a leader tells its followers that it is there
-     * @param electionTimeout how long a follower waits for that before it calls an election
-     * @param snapshotCount applied entries between snapshots of the log
-     * @param snapshotCatchupEntries entries before a snapshot that are kept for members that are behind
-     * @param initialElectionTickAdvance whether the first election comes early
-     * @param preVote whether a member asks if it would win before it calls an election
-     */
+    /** Raft settings. The last three have no effect and are kept only for etcd's startup log line. */
     public record Raft(
             Duration heartbeatInterval,
             Duration electionTimeout,
@@ -181,13 +129,11 @@ public record ServerConfig(
             boolean preVote) {}
 
     /**
-     * @param quotaBackendBytes as given: zero for the default, negative for no quota
-     * @param fsync whether a write is on disk before it is acknowledged; false risks data
-     * @param compaction when history is given up
-     * @param startDefragMegabytes what a defragmentation at the start must be able to free, zero for none
-     * @param maxSnapshots as given; files that nothing needs are removed in any case
-     * @param maxWals as given; likewise
-     * @param scrubInterval between two background verifications of the store, zero for none
+     * Store settings. {@code maxSnapshots} and {@code maxWals} are kept only for etcd's startup log line.
+     *
+     * @param quotaBackendBytes the flag value; see {@link #quotaBytes} for the effective quota
+     * @param startDefragMegabytes reclaimable space that triggers a defragmentation at startup; zero disables it
+     * @param scrubInterval zero disables scrubbing
      */
     public record Storage(
             long quotaBackendBytes,
@@ -198,7 +144,7 @@ public record ServerConfig(
             long maxWals,
             Duration scrubInterval) {
 
-        /** The quota in bytes; {@link Long#MAX_VALUE} if there is none. */
+        /** Returns the effective quota, or {@link Long#MAX_VALUE} if it is disabled. */
         public long quotaBytes() {
             if (quotaBackendBytes < 0) {
                 return Long.MAX_VALUE;
@@ -208,99 +154,78 @@ public record ServerConfig(
     }
 
     /**
-     * @param mode what the retention counts
-     * @param retention history that is kept, in nanoseconds or revisions; 0 for all, until a client compacts it
-     * @param batchLimit records dropped between two pauses, 0 or less for the default
-     * @param pause pause between steps, 0 or less for the default
+     * Compaction settings. A batch limit or sleep interval that is not positive selects the default.
+     *
+     * @param retention nanoseconds or revisions, depending on {@code mode}; 0 disables automatic compaction
      */
     public record Compaction(CompactionMode mode, long retention, long batchLimit, Duration pause) {}
 
-    /** How history is given up without being asked. */
+    /** Whether automatic compaction retains a time span or a number of revisions. */
     public enum CompactionMode {
-        PERIODIC("periodic"),
-        REVISION("revision");
+        PERIODIC,
+        REVISION;
 
-        private final String text;
-
-        CompactionMode(String text) {
-            this.text = text;
-        }
-
-        /** As the flag spells it. */
+        /** Returns the flag value. */
         public String text() {
-            return text;
+            return name().toLowerCase(Locale.ROOT);
         }
     }
 
-    /**
-     * @param maxRequestBytes largest request
-     * @param maxTxnOps most operations in a transaction
-     * @param watchProgressNotifyInterval time without events after which watchers that asked for it get progress
-     */
+    /** Request limits and the interval of watch progress notifications. */
     public record Requests(int maxRequestBytes, int maxTxnOps, Duration watchProgressNotifyInterval) {
 
-        /** What a gRPC message may have beyond the largest request: room for what wraps it. */
+        /** etcd's {@code grpcOverheadBytes}. */
         static final int MESSAGE_OVERHEAD_BYTES = 512 * 1024;
 
-        /** Largest gRPC message. */
+        /** Returns the maximum size of a gRPC message. */
         public int maxMessageBytes() {
             return maxRequestBytes + MESSAGE_OVERHEAD_BYTES;
         }
     }
 
     /**
-     * @param level the least level that is written
-     * @param format how a line looks
-     * @param outputs {@code stderr}, {@code stdout}, {@code systemd/journal} or paths of files, each once
-     * @param rotation when a new file is begun; null for never
+     * Logging settings, which the launcher applies.
+     *
+     * @param outputs distinct targets: {@code stderr}, {@code stdout}, {@link #JOURNAL} or file paths
+     * @param rotation null if rotation is disabled
      */
     public record Log(
             LogLevel level,
             LogFormat format,
             List<String> outputs,
             @Nullable Rotation rotation) {
-        /** The output that is the journal of systemd. */
         public static final String JOURNAL = "systemd/journal";
     }
 
     /**
-     * @param maxSize megabytes in a file, 0 for 100
-     * @param maxAge days for which older files are kept, 0 for any number
-     * @param maxBackups older files that are kept, 0 for any number
-     * @param localTime whether the names of older files have the machine's time instead of UTC
-     * @param compress whether older files are compressed
+     * Log file rotation.
+     *
+     * @param maxSize file size in megabytes; 0 means 100
+     * @param maxAge days to retain rotated files; 0 means unlimited
+     * @param maxBackups number of rotated files to retain; 0 means unlimited
+     * @param localTime whether file names use local time instead of UTC
      */
     public record Rotation(int maxSize, int maxAge, int maxBackups, boolean localTime, boolean compress) {}
 
-    /** How a log line looks. */
+    /** The encoding of log lines. */
     public enum LogFormat {
         JSON,
         CONSOLE
     }
 
     /**
-     * @param extensive whether the time that calls take is counted by method
-     * @param slowApply a request that takes longer to be carried out is told in the log
-     * @param slowRequest a call that takes longer is told in the log
-     * @param tracing what is told of single requests
+     * Metrics, tracing and the latency thresholds for warnings.
+     *
+     * @param extensive whether gRPC latency histograms are exported
      */
     public record Monitoring(boolean extensive, Duration slowApply, Duration slowRequest, Tracing tracing) {}
 
     /**
-     * @param enabled whether there is any
-     * @param address host and port of the collector, which speaks OTLP over gRPC
-     * @param serviceName what all members are called there
-     * @param instanceId what this one is called there, empty for nothing
-     * @param samplesPerMillion of a million requests that nobody traces yet, how many are
+     * OpenTelemetry settings.
+     *
+     * @param address the collector's {@code host:port}
+     * @param instanceId empty to omit the attribute
      */
     public record Tracing(
             boolean enabled, String address, String serviceName, String instanceId, int samplesPerMillion) {}
-
-    /** @param reusePort whether several processes may listen on one port */
-    public record Sockets(boolean reusePort) {}
-
-    /** A configuration of flags given as name and value, without environment: for embedding and for tests. */
-    public static ServerConfig of(Map<String, String> flags) throws ConfigException {
-        return ConfigReader.read(FlagValues.of(flags));
-    }
 }

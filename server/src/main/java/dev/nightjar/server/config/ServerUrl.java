@@ -12,34 +12,31 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A place to listen on or to be reached at. An immutable value.
+ * A listen or advertise URL: {@code http://host:port}, {@code https://host:port}, {@code unix://path} or
+ * {@code unixs://path}.
  *
- * <p>Forms: {@code http://host:port}, {@code https://host:port}, {@code unix://path}, {@code unixs://path}. For the
- * socket schemes the file's name is host, port and path as written, see {@link #socketPath}.
- *
- * @param scheme what is spoken there
- * @param host name or address, an IPv6 address without brackets; empty for all addresses
- * @param port 0 for any free one, -1 if none is given (socket schemes only)
- * @param path empty, or for socket schemes what follows the host, with its slash
+ * @param host a name or address, without brackets for IPv6; empty for the wildcard address
+ * @param port 0 for an ephemeral port; -1 if absent, which only Unix socket URLs allow
+ * @param path the path with its leading slash; empty except in Unix socket URLs
  */
 public record ServerUrl(Scheme scheme, String host, int port, String path) {
 
-    /** What no URL of ours may hold: blanks, signs that URLs exclude, and the beginnings of query and fragment. */
+    /** Whitespace, characters that are illegal in URLs, and the query and fragment delimiters. */
     private static final Pattern MEANINGLESS = Pattern.compile("[\\s\\p{Cntrl}<>\"\\\\^`{|}?#]");
 
-    /** How a URL begins. */
+    /** The supported URL schemes. */
     public enum Scheme {
         HTTP,
         HTTPS,
         UNIX,
         UNIXS;
 
-        /** Whether TLS is spoken. */
+        /** Returns whether the scheme uses TLS. */
         public boolean secure() {
             return this == HTTPS || this == UNIXS;
         }
 
-        /** Whether the place is a socket file. */
+        /** Returns whether the scheme denotes a Unix domain socket. */
         public boolean local() {
             return this == UNIX || this == UNIXS;
         }
@@ -49,8 +46,7 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
         }
     }
 
-    // Java makes those of a record when they are first called. A first start compares URLs and would wait 20 ms for
-    // that.
+    // A record's generated equals and hashCode take about 20 ms to link, which would delay startup.
 
     @Override
     public boolean equals(@Nullable Object other) {
@@ -66,7 +62,7 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
         return ((scheme.hashCode() * 31 + port) * 31 + host.hashCode()) * 31 + path.hashCode();
     }
 
-    /** Reads one URL. */
+    /** Parses one URL. */
     public static ServerUrl parse(String raw) throws ConfigException {
         String text = raw.strip();
         int colon = text.indexOf("://");
@@ -91,12 +87,12 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
         return new ServerUrl(scheme, hostPort.host(), hostPort.port(), path);
     }
 
-    /** Reads a comma separated list; the result is sorted by text and holds each URL once. */
+    /** Parses a comma-separated list and returns it sorted and deduplicated. */
     public static List<ServerUrl> parseList(String text) throws ConfigException {
         return parseAll(List.of(text.split(",", -1)));
     }
 
-    /** Reads several; the result is sorted by text and holds each URL once. */
+    /** Parses at least one URL and returns the URLs sorted and deduplicated. */
     public static List<ServerUrl> parseAll(List<String> texts) throws ConfigException {
         if (texts.isEmpty()) {
             throw new ConfigException("no valid URLs given");
@@ -109,7 +105,7 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
         return List.copyOf(sorted.values());
     }
 
-    /** The first that asks for TLS, null if none does. */
+    /** Returns the first URL that uses TLS, or null if there is none. */
     public static @Nullable ServerUrl firstSecure(List<ServerUrl> urls) {
         for (ServerUrl url : urls) {
             if (url.scheme().secure()) {
@@ -119,12 +115,11 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
         return null;
     }
 
-    /** The URLs' texts, comma separated. */
+    /** Returns the URLs as a comma-separated string. */
     public static String join(List<ServerUrl> urls) {
         return String.join(",", texts(urls));
     }
 
-    /** The URLs' texts. */
     public static List<String> texts(List<ServerUrl> urls) {
         List<String> texts = new ArrayList<>(urls.size());
         for (ServerUrl url : urls) {
@@ -133,17 +128,17 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
         return texts;
     }
 
-    /** The socket file's name, relative to the working directory unless the URL had an empty host. */
+    /** Returns the path of a Unix socket. It is relative unless the host is empty, as in {@code unix:///run/a.sock}. */
     public String socketPath() {
         return authority() + path;
     }
 
-    /** The socket file's name or {@code host:port}, as log lines tell where something listens. */
+    /** Returns the socket path or {@code host:port}, for log messages. */
     public String address() {
         return scheme.local() ? socketPath() : authority();
     }
 
-    /** {@code host:port} as a dialler writes it. */
+    /** Returns {@code host:port}, with an IPv6 address in brackets. */
     public String authority() {
         String shown = host.indexOf(':') >= 0 ? "[" + host + "]" : host;
         return port < 0 ? shown : shown + ":" + port;
@@ -169,7 +164,7 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
         }
     }
 
-    /** What stands between scheme and path. */
+    /** The parsed authority of a URL. */
     private record HostPort(String host, int port, boolean hasPort) {
         private static final int MAX_PORT = 65_535;
 

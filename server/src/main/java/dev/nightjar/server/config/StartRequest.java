@@ -7,54 +7,38 @@ package dev.nightjar.server.config;
 import java.util.List;
 import java.util.Map;
 
-/** What a command line with its environment asks for. An immutable value; {@link CommandLine#read} makes it. */
+/** The result of {@link CommandLine#read}, which determines the launcher's action. */
 public sealed interface StartRequest {
 
-    /**
-     * To serve.
-     *
-     * @param config the configuration
-     * @param notices what is to be logged first, in order
-     */
+    /** Log the notices, then start a server. */
     record Serve(ServerConfig config, List<Notice> notices) implements StartRequest {}
 
-    /** Everything else, which is over at once. */
+    /** Any result that ends the process without starting a server. */
     sealed interface Answered extends StartRequest {}
 
-    /** To print the version. */
+    /** Print the version. */
     record Version() implements Answered {}
 
-    /** To print help: {@link Usage}. */
+    /** Print the {@link Usage}. */
     record Help() implements Answered {}
 
-    /**
-     * A command line that cannot be read: print the message and the usage, exit 2.
-     *
-     * @param message the sentence for the operator
-     */
+    /** A syntax error: print the message and the usage, and exit with code 2. */
     record Malformed(String message) implements Answered {}
 
-    /**
-     * What etcd panics at: log, print the message behind {@code panic:}, exit 2.
-     *
-     * @param notices what is to be logged first, in order
-     * @param message the reason
-     */
+    /** An error on which etcd panics: log the notices, print {@code panic:} and the message, and exit with code 2. */
     record Panic(List<Notice> notices, String message) implements Answered {}
 
-    /**
-     * Settings that can be read but not used: log and exit 1.
-     *
-     * @param notices what is to be logged; the last one is the reason
-     */
+    /** A validation error: log the notices, of which the last is the error, and exit with code 1. */
     record Unusable(List<Notice> notices) implements Answered {}
 
-    /**
-     * A line for the log.
-     *
-     * @param level how grave
-     * @param message the message
-     * @param fields its fields
-     */
-    record Notice(LogLevel level, String message, Map<String, String> fields) {}
+    /** A log message that is deferred until logging has been configured. */
+    record Notice(LogLevel level, String message, Map<String, String> fields) {
+        static Notice warning(String message) {
+            return new Notice(LogLevel.WARN, message, Map.of());
+        }
+
+        static Notice warning(String message, String key, Object value) {
+            return new Notice(LogLevel.WARN, message, Map.of(key, value.toString()));
+        }
+    }
 }

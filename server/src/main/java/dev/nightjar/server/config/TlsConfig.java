@@ -7,23 +7,23 @@ package dev.nightjar.server.config;
 import java.util.List;
 
 /**
- * How a port speaks TLS. An immutable value; a file that is not given is an empty text.
+ * The TLS settings of a listener or of outgoing connections. Unset file paths are empty.
  *
- * @param certFile the port's certificate and what leads from it to its authority, PEM
- * @param keyFile its private key, PEM
- * @param auto whether a certificate is made if none is given
- * @param clients whom the port lets in
- * @param terms what the two ends may agree on
+ * @param certFile the certificate chain (PEM)
+ * @param keyFile the private key (PEM)
+ * @param auto whether to generate a self-signed certificate if none is configured
  */
 public record TlsConfig(String certFile, String keyFile, boolean auto, Clients clients, Terms terms) {
 
     /**
-     * @param certAuth whether clients have to show a certificate, whose common name is then their user name
-     * @param trustedCaFile the authorities that may have signed it, PEM; clients have to show one if this is given, too
-     * @param crlFile certificates that are revoked, DER
-     * @param allowedHostnames names of which a certificate must have one; empty for any
-     * @param allowedCommonNames common names of which a certificate must have one; empty for any
-     * @param fromTheirAddress whether a certificate must be for the address that its holder comes from
+     * Verification of the remote certificate.
+     *
+     * @param certAuth whether a certificate is required and its common name is used as the user name
+     * @param trustedCaFile the CA bundle (PEM); if set, a certificate is also required
+     * @param crlFile the revocation list (DER)
+     * @param allowedHostnames if not empty, the certificate must be valid for one of these
+     * @param allowedCommonNames if not empty, the certificate must have one of these
+     * @param fromTheirAddress whether the certificate must be valid for the connection's remote address
      */
     public record Clients(
             boolean certAuth,
@@ -33,25 +33,26 @@ public record TlsConfig(String certFile, String keyFile, boolean auto, Clients c
             List<String> allowedCommonNames,
             boolean fromTheirAddress) {
 
-        /** Whether there is no way in without a certificate. */
         public boolean certificatesDemanded() {
             return certAuth || !trustedCaFile.isEmpty();
         }
     }
 
     /**
-     * @param protocols the versions, as Java names them
-     * @param cipherSuites those for TLS 1.2 by their IANA names; empty for a choice of good ones
-     * @param selfSignedYears how long a certificate that is made is valid
+     * Options shared by client and peer TLS.
+     *
+     * @param protocols protocol versions by their JSSE names
+     * @param cipherSuites TLS 1.2 suites by their IANA names; empty for the defaults
+     * @param selfSignedYears validity of generated certificates
      */
     public record Terms(List<String> protocols, List<String> cipherSuites, int selfSignedYears) {}
 
-    /** Whether there is, or will be, something to speak TLS with. */
+    /** Returns whether a certificate is configured or will be generated. */
     public boolean isGiven() {
         return auto || hasFiles();
     }
 
-    /** Whether certificate or key are given. */
+    /** Returns whether a certificate or key file is configured. */
     public boolean hasFiles() {
         return !certFile.isEmpty() || !keyFile.isEmpty();
     }

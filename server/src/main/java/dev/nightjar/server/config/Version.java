@@ -4,12 +4,11 @@
  */
 package dev.nightjar.server.config;
 
-/** Which versions this program is and speaks. */
+/** Version constants. */
 public final class Version {
-    /** This program's own. */
     public static final String NIGHTJAR = "0.1.0-SNAPSHOT";
 
-    /** The etcd release whose behaviour it has: what clients and tools that ask a server's version are told. */
+    /** The etcd release that Nightjar is compatible with, reported to clients as the server version. */
     public static final String ETCD = "3.7.3";
 
     private Version() {}

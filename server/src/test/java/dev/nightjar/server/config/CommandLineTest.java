@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class CommandLineTest {
 
     @Test
-    void one_dash_or_two_and_equals_or_blank_are_the_same() {
+    void flags_accept_one_or_two_dashes_and_either_value_syntax() {
         assertThat(serve("-name=a", "--data-dir", "d", "-snapshot-count", "7", "--unsafe-no-fsync"))
                 .satisfies(config -> {
                     assertThat(config.member().name()).isEqualTo("a");
@@ -26,24 +26,24 @@ class CommandLineTest {
     }
 
     @Test
-    void the_last_of_several_wins() {
+    void last_occurrence_of_a_flag_wins() {
         assertThat(serve("--name=a", "--name=b", "--name", "c").member().name()).isEqualTo("c");
     }
 
     @Test
-    void an_empty_value_is_a_value() {
+    void empty_value_overrides_the_default() {
         assertThat(serve("--name=").member().name()).isEmpty();
     }
 
     @Test
-    void a_boolean_does_not_take_the_next_word() {
+    void boolean_flag_does_not_consume_the_next_argument() {
         assertThat(CommandLine.read(List.of("--unsafe-no-fsync", "false"), Map.of()))
                 .isEqualTo(failure("\"false\" is not a valid flag"));
         assertThat(serve("--unsafe-no-fsync=f").storage().fsync()).isTrue();
     }
 
     @Test
-    void a_collector_of_traces_has_a_host_and_a_port() {
+    void tracing_address_requires_host_and_port() {
         for (String address : List.of("::::", "collector", "http://a:1", "")) {
             assertThat(CommandLine.read(
                             List.of("--enable-distributed-tracing", "--distributed-tracing-address=" + address),
@@ -56,7 +56,7 @@ class CommandLineTest {
     }
 
     @Test
-    void a_value_may_look_like_a_flag() {
+    void value_may_start_with_a_dash() {
         assertThat(serve("--name", "--name").member().name()).isEqualTo("--name");
     }
 
@@ -84,18 +84,18 @@ class CommandLineTest {
                 "--listen-client-urls=foo; invalid value \"foo\" for flag -listen-client-urls:"
                         + " URL scheme must be http, https, unix, or unixs: foo",
             })
-    void what_cannot_be_read_is_malformed(String argument, String message) {
+    void syntax_errors_are_reported_as_malformed(String argument, String message) {
         assertThat(CommandLine.read(List.of(argument), Map.of())).isEqualTo(new StartRequest.Malformed(message));
     }
 
     @ParameterizedTest
     @CsvSource({"0x10, 16", "0b11, 3", "0o17, 15", "017, 15", "1_000, 1000", "0, 0"})
-    void numbers_are_gos_literals(String text, long value) {
+    void integers_use_go_literal_syntax(String text, long value) {
         assertThat(serve("--snapshot-count=" + text).raft().snapshotCount()).isEqualTo(value);
     }
 
     @Test
-    void an_unknown_log_level_is_a_panic_after_what_the_environment_has_to_say() {
+    void unknown_log_level_panics_after_the_environment_notices() {
         assertThat(CommandLine.read(List.of("--log-level=silly"), Map.of()))
                 .isEqualTo(new StartRequest.Panic(List.of(), "unrecognized level: \"silly\""));
         assertThat(CommandLine.read(List.of(), Map.of("ETCD_LOG_LEVEL", "silly")))
@@ -109,12 +109,12 @@ class CommandLineTest {
 
     @ParameterizedTest
     @CsvSource({"'', INFO", "INFO, INFO", "warning, WARN", "dpanic, PANIC"})
-    void log_levels_have_zaps_names(String text, LogLevel level) {
+    void log_levels_accept_zap_names(String text, LogLevel level) {
         assertThat(serve("--log-level=" + text).log().level()).isEqualTo(level);
     }
 
     @Test
-    void a_word_that_is_no_flag_ends_the_reading() {
+    void parsing_stops_at_the_first_non_flag_argument() {
         assertThat(CommandLine.read(List.of("--name=a", "word", "--nope"), Map.of()))
                 .isEqualTo(failure("\"word\" is not a valid flag"));
         assertThat(CommandLine.read(List.of("--", "--nope"), Map.of()))
@@ -124,14 +124,14 @@ class CommandLineTest {
     }
 
     @Test
-    void flags_of_old_versions_do_nothing() {
+    void obsolete_flags_are_ignored() {
         assertThat(serve("--v", "--config=x", "--snapshot", "--name=a").member().name())
                 .isEqualTo("a");
         assertThat(CommandLine.read(List.of("--force", "x"), Map.of())).isEqualTo(failure("\"x\" is not a valid flag"));
     }
 
     @Test
-    void help_and_version_come_before_settings_that_cannot_be_used() {
+    void help_and_version_take_precedence_over_validation_errors() {
         assertThat(CommandLine.read(List.of("--name=a", "-h", "--nope"), Map.of()))
                 .isEqualTo(new StartRequest.Help());
         assertThat(CommandLine.read(List.of("--help"), Map.of())).isEqualTo(new StartRequest.Help());
@@ -140,7 +140,7 @@ class CommandLineTest {
     }
 
     @Test
-    void what_is_allowed_but_perhaps_not_meant_is_remarked() {
+    void questionable_settings_produce_warnings() {
         assertThat(notices("--name=a")).containsExactly("'data-dir' was empty; using default {data-dir=a.etcd}");
         assertThat(notices("--data-dir=d", "--max-request-bytes=10485760")).isEmpty();
         assertThat(notices("--data-dir=d", "--max-snapshots=5", "--v2-deprecation=gone"))
@@ -149,7 +149,7 @@ class CommandLineTest {
                         "--v2-deprecation is deprecated and scheduled for removal in v3.8. The default value is enforced,"
                                 + " ignoring user input. {}");
         assertThat(notices("--data-dir=d", "--memory-mlock"))
-                .containsExactly("a setting has no effect {setting=memory-mlock}");
+                .containsExactly("ignoring unsupported setting {setting=memory-mlock}");
         assertThat(notices("--data-dir=d", "--max-request-bytes=10485761"))
                 .containsExactly("exceeded recommended request limit {max-request-bytes=10485761}");
     }
@@ -173,7 +173,7 @@ class CommandLineTest {
     }
 
     @Test
-    void passwords_are_not_shown() {
+    void secrets_are_redacted() {
         assertThat(CommandLine.redactSecrets(List.of(
                         "--name=a",
                         "--discovery-password=p1",

@@ -28,7 +28,7 @@ class ConfigFileTest {
     Path directory;
 
     @Test
-    void a_file_says_what_flags_say_in_its_own_forms() throws IOException {
+    void file_supports_nested_keys_lists_and_yaml_literals() throws IOException {
         ServerConfig config = serve("""
                 name: one
                 data-dir: /var/lib/one
@@ -62,14 +62,14 @@ class ConfigFileTest {
         assertThat(config.client().tls().clients().allowedHostnames()).containsExactly("a", "b");
         assertThat(config.peer().tls().auto()).isTrue();
         assertThat(config.peer().tls().terms().cipherSuites()).containsExactly("TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256");
-        assertThat(config.sockets().reusePort()).isTrue();
+        assertThat(config.reusePort()).isTrue();
         assertThat(config.storage().compaction().retention())
                 .isEqualTo(Duration.ofHours(5).toNanos());
         assertThat(config.features().text()).isEqualTo("FastLeaseKeepAlive=false,InitialCorruptCheck=true");
     }
 
     @Test
-    void keys_without_value_and_keys_of_others_leave_the_defaults() throws Exception {
+    void empty_and_unknown_keys_leave_the_defaults() throws Exception {
         ServerConfig config = serve("""
                 name: default
                 wal-dir:
@@ -80,7 +80,7 @@ class ConfigFileTest {
                 client-transport-security:
                   cert-file:
                 peer-transport-security:
-                # all that an old phase may have been
+                # a phase that etcd no longer accepts on the command line
                 v2-deprecation: not-yet
                 """);
 
@@ -88,28 +88,28 @@ class ConfigFileTest {
     }
 
     @Test
-    void a_server_on_all_addresses_does_not_send_clients_to_their_own_machine() throws IOException {
+    void wildcard_listener_advertises_a_routable_address() throws IOException {
         ServerConfig config = serve("listen-client-urls: http://0.0.0.0:4711");
 
-        // Without any network there is nothing better to say.
+        // A machine without a default route falls back to localhost.
         assertThat(ServerUrl.join(config.client().advertiseUrls()))
                 .matches("http://(?!0\\.0\\.0\\.0)[\\d.]+:4711|http://localhost:2379");
     }
 
     @Test
-    void an_empty_file_is_the_default() throws Exception {
+    void empty_file_yields_the_defaults() throws Exception {
         assertThat(serve("")).isEqualTo(ServerConfig.of(Map.of()));
         assertThat(serve("# nothing\n")).isEqualTo(ServerConfig.of(Map.of()));
     }
 
     @Test
-    void json_is_yaml() throws IOException {
+    void file_may_be_json() throws IOException {
         assertThat(serve("{\"name\": \"a\", \"election-timeout\": 2000}").raft().electionTimeout())
                 .isEqualTo(Duration.ofSeconds(2));
     }
 
     @Test
-    void flags_and_variables_are_ignored_beside_a_file() throws IOException {
+    void file_overrides_flags_and_environment() throws IOException {
         Path file = write("name: file");
         StartRequest request = CommandLine.read(
                 List.of("--data-dir=/x", "--name=flag", "--config-file=" + file),
@@ -126,7 +126,7 @@ class ConfigFileTest {
     }
 
     @Test
-    void a_variable_may_name_the_file() throws IOException {
+    void file_can_be_named_by_an_environment_variable() throws IOException {
         Path file = write("name: file");
 
         assertThat(((StartRequest.Serve) CommandLine.read(List.of(), Map.of("ETCD_CONFIG_FILE", file.toString())))
@@ -148,20 +148,20 @@ class ConfigFileTest {
                 "peer-transport-security: x; invalid peer-transport-security",
                 "'name: {a: b}'; invalid name",
                 "'a: b: c'; yaml: line 1: mapping values are not allowed here",
-                "just words; yaml: this is no mapping of settings to values",
+                "just words; yaml: expected a mapping at the top level",
             })
-    void what_cannot_be_used_is_told_with_its_place(String text, String error) throws IOException {
+    void errors_name_the_offending_key_or_line(String text, String error) throws IOException {
         assertThat(read(text)).isEqualTo(failure(error));
     }
 
     @Test
-    void a_file_that_cannot_be_read_is_told_in_gos_words() {
+    void missing_file_is_reported_with_the_go_error_text() {
         assertThat(CommandLine.read(List.of("--config-file=/no/such"), Map.of()))
                 .isEqualTo(failure("open /no/such: no such file or directory"));
     }
 
     @Test
-    void a_small_file_cannot_stand_for_a_huge_one() throws IOException {
+    void alias_expansion_bomb_is_rejected() throws IOException {
         StringBuilder bomb = new StringBuilder("a0: &a0 [x, x]\n");
         for (int i = 1; i < 100; i++) {
             bomb.append("a%d: &a%d [*a%d, *a%d]\n".formatted(i, i, i - 1, i - 1));
@@ -171,7 +171,7 @@ class ConfigFileTest {
     }
 
     @Test
-    void brackets_without_end_are_refused() throws IOException {
+    void excessive_nesting_is_rejected() throws IOException {
         assertThat(read("name: " + "[".repeat(100_000))).isInstanceOf(StartRequest.Unusable.class);
     }
 

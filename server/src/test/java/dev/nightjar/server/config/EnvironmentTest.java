@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 class EnvironmentTest {
 
     @Test
-    void a_variable_stands_in_for_a_flag() {
+    void variable_sets_an_unset_flag() {
         StartRequest.Serve request = serve(
                 List.of("--data-dir=d"), Map.of("ETCD_NAME", "a", "NIGHTJAR_SNAPSHOT_COUNT", "5", "PATH", "/bin"));
 
@@ -23,7 +23,7 @@ class EnvironmentTest {
     }
 
     @Test
-    void our_own_prefix_goes_before_etcds() {
+    void nightjar_prefix_takes_precedence_over_etcd_prefix() {
         assertThat(serve(List.of("--data-dir=d"), Map.of("ETCD_NAME", "a", "NIGHTJAR_NAME", "b"))
                         .config()
                         .member()
@@ -32,7 +32,7 @@ class EnvironmentTest {
     }
 
     @Test
-    void a_flag_and_its_variable_both_are_fatal() {
+    void setting_both_flag_and_variable_is_fatal() {
         assertThat(CommandLine.read(List.of("--name=a"), Map.of("ETCD_NAME", "a")))
                 .isEqualTo(new StartRequest.Unusable(List.of(new StartRequest.Notice(
                         LogLevel.FATAL,
@@ -42,7 +42,7 @@ class EnvironmentTest {
     }
 
     @Test
-    void a_variable_without_flag_is_told_but_harmless() {
+    void unrecognized_variable_produces_a_warning() {
         assertThat(serve(
                                 List.of("--data-dir=d"),
                                 Map.of("ETCD_VERIFY", "all", "ETCD_UNSUPPORTED_ARCH", "amd64", "ETCD_NAME", ""))
@@ -54,7 +54,7 @@ class EnvironmentTest {
     }
 
     @Test
-    void version_cannot_be_asked_for_by_variable() {
+    void version_flag_cannot_be_set_by_a_variable() {
         assertThat(serve(List.of("--data-dir=d"), Map.of("ETCD_VERSION", "true"))
                         .notices())
                 .containsExactly(new StartRequest.Notice(
@@ -64,14 +64,14 @@ class EnvironmentTest {
     }
 
     @Test
-    void variables_of_the_start_script_are_not_told() {
+    void start_script_variable_produces_no_warning() {
         assertThat(serve(List.of("--data-dir=d"), Map.of("NIGHTJAR_JAVA_OPTS", "-Xmx1g"))
                         .notices())
                 .isEmpty();
     }
 
     @Test
-    void a_bad_value_is_a_setting_that_cannot_be_used() {
+    void invalid_variable_value_is_a_validation_error() {
         assertThat(CommandLine.read(List.of("--data-dir=d"), Map.of("ETCD_LISTEN_CLIENT_URLS", "foo")))
                 .isEqualTo(new StartRequest.Unusable(List.of(new StartRequest.Notice(
                         LogLevel.WARN,

@@ -11,9 +11,9 @@ import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
 
-/** Holds the table of flags against what etcd 3.7 has. */
+/** Compares {@link Flags} with the flags of etcd 3.7. */
 class EtcdFlagsTest {
-    /** Name, default, and key in a file. */
+    /** Columns: name, default, file key. */
     private static final String ETCDS = """
             name | default | name
             data-dir |  | data-dir
@@ -130,31 +130,29 @@ class EtcdFlagsTest {
             v2-deprecation | write-only | v2-deprecation
             """;
 
-    /** What only Nightjar has. */
     private static final List<String> OURS =
             List.of("max-unread-bytes", "enable-grpc-reflection", "scrub-interval", "max-throttle-delay");
 
     @Test
-    void each_flag_of_etcd_is_there_with_its_default_its_variable_and_its_key() throws ConfigException {
+    void every_etcd_flag_exists_with_the_same_default_and_file_key() throws ConfigException {
         List<String> names = new ArrayList<>(OURS);
         for (String line : ETCDS.lines().toList()) {
             String[] parts = line.split("\\|", -1);
             String name = parts[0].strip();
-            Flag<?> flag = Objects.requireNonNull(FlagTable.BY_NAME.get(name), name);
+            Flag<?> flag = Objects.requireNonNull(Flags.BY_NAME.get(name), name);
             assertThat(flag.type().parse(flag.defaultText()))
                     .as(name)
                     .isEqualTo(flag.type().parse(parts[1].strip()));
             assertThat(flag.key()).as(name).isEqualTo(parts[2].strip());
             names.add(name);
         }
-        assertThat(FlagTable.BY_NAME.keySet()).containsExactlyInAnyOrderElementsOf(names);
+        assertThat(Flags.BY_NAME.keySet()).containsExactlyInAnyOrderElementsOf(names);
     }
 
     @Test
-    void a_variable_has_the_name_of_its_flag() {
-        assertThat(ClusterFlags.INITIAL_ADVERTISE_PEER_URLS.variable("ETCD_"))
-                .isEqualTo("ETCD_INITIAL_ADVERTISE_PEER_URLS");
-        assertThat(TlsFlags.PEER_SKIP_CLIENT_SAN_VERIFICATION.variable("NIGHTJAR_"))
+    void variable_name_is_derived_from_the_flag_name() {
+        assertThat(Flags.INITIAL_ADVERTISE_PEER_URLS.variable("ETCD_")).isEqualTo("ETCD_INITIAL_ADVERTISE_PEER_URLS");
+        assertThat(Flags.PEER_SKIP_CLIENT_SAN_VERIFICATION.variable("NIGHTJAR_"))
                 .isEqualTo("NIGHTJAR_PEER_SKIP_CLIENT_SAN_VERIFICATION");
     }
 }

@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class FeatureGatesTest {
 
     @Test
-    void what_is_not_given_has_its_default() throws ConfigException {
+    void unset_gates_have_their_defaults() throws ConfigException {
         FeatureGates gates = FeatureGates.parse("");
 
         assertThat(gates.text()).isEmpty();
@@ -24,7 +24,7 @@ class FeatureGatesTest {
     }
 
     @Test
-    void a_group_switches_those_that_are_not_given() throws ConfigException {
+    void group_applies_to_gates_that_are_not_set_explicitly() throws ConfigException {
         FeatureGates gates = FeatureGates.parse("AllBeta=false, FastLeaseKeepAlive = true,");
 
         assertThat(gates.text()).isEqualTo("AllBeta=false,FastLeaseKeepAlive=true,TxnModeWriteWithSharedBuffer=false");
@@ -38,7 +38,7 @@ class FeatureGatesTest {
                 "AllAlpha; missing bool value for AllAlpha",
                 "AllAlpha=x; 'invalid value of AllAlpha=x, err: strconv.ParseBool: parsing \"x\": invalid syntax'",
             })
-    void mistakes_are_told_in_etcds_words(String text, String message) {
+    void invalid_gates_are_rejected_with_etcd_error_texts(String text, String message) {
         assertThatThrownBy(() -> FeatureGates.parse(text)).hasMessage(message);
     }
 }

@@ -35,7 +35,7 @@ class GoDurationTest {
         "9223372036854775807, 2562047h47m16.854775807s",
         "-9223372036854775808, -2562047h47m16.854775808s",
     })
-    void a_number_of_nanoseconds_is_written_as_go_does(long nanos, String text) {
+    void format_matches_go(long nanos, String text) {
         assertThat(GoDuration.format(nanos)).isEqualTo(text);
     }
 
@@ -58,8 +58,8 @@ class GoDurationTest {
         "-9223372036854775807ns, -9223372036854775807",
         "1h0.25m3.000000001s, 3618000000001",
     })
-    void a_text_is_read_as_go_does(String text, long nanos) throws ConfigException {
-        long tolerance = text.length() > 20 ? 1 : 0; // Go rounds thirds, too
+    void parse_matches_go(String text, long nanos) throws ConfigException {
+        long tolerance = text.length() > 20 ? 1 : 0; // Go also rounds long fractions
 
         assertThat(GoDuration.parse(text).toNanos()).isBetween(nanos - tolerance, nanos);
     }
@@ -84,12 +84,12 @@ class GoDurationTest {
                 "99999999999999999999ns",
                 "2562047h48m"
             })
-    void what_go_refuses_is_refused(String text) {
+    void parse_rejects_the_same_input_as_go(String text) {
         assertThatThrownBy(() -> GoDuration.parse(text)).hasMessage("parse error");
     }
 
     @Test
-    void what_is_written_reads_back() throws ConfigException {
+    void format_and_parse_round_trip() throws ConfigException {
         long seed = Long.getLong("nightjar.seed", System.nanoTime());
         Random random = new Random(seed);
         for (int i = 0; i < 10_000; i++) {

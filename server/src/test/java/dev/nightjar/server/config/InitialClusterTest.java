@@ -15,7 +15,7 @@ class InitialClusterTest {
     private static final InitialCluster.HostResolver NO_NAMES = Set::of;
 
     @Test
-    void members_may_come_in_any_order_and_have_several_urls() throws ConfigException {
+    void members_are_sorted_and_may_have_several_urls() throws ConfigException {
         InitialCluster cluster = InitialCluster.parse("b=http://h:2,a=http://h:3,,a=http://h:1", "t");
 
         assertThat(cluster.text()).isEqualTo("a=http://h:1,a=http://h:3,b=http://h:2");
@@ -23,7 +23,7 @@ class InitialClusterTest {
     }
 
     @Test
-    void a_member_must_be_in_the_list_of_a_new_cluster() throws ConfigException {
+    void local_member_must_be_listed() throws ConfigException {
         InitialCluster cluster = InitialCluster.parse("a=http://h:1", "t");
 
         assertThatThrownBy(() -> cluster.checkMember("x", ServerUrl.parseList("http://h:1"), NO_NAMES))
@@ -31,7 +31,7 @@ class InitialClusterTest {
     }
 
     @Test
-    void no_url_stands_twice() throws ConfigException {
+    void duplicate_url_is_rejected() throws ConfigException {
         InitialCluster cluster = InitialCluster.parse("a=http://h:1,b=http://h:1", "t");
 
         assertThatThrownBy(() -> cluster.checkMember("a", ServerUrl.parseList("http://h:1"), NO_NAMES))
@@ -39,7 +39,7 @@ class InitialClusterTest {
     }
 
     @Test
-    void a_member_advertises_what_is_listed_for_it() throws ConfigException {
+    void advertised_urls_must_match_the_listed_urls() throws ConfigException {
         InitialCluster cluster = InitialCluster.parse("a=http://h:1,a=http://h:2", "t");
 
         assertThatCode(() -> cluster.checkMember("a", ServerUrl.parseList("http://h:2,http://h:1"), NO_NAMES))
@@ -54,7 +54,7 @@ class InitialClusterTest {
     }
 
     @Test
-    void two_names_of_one_address_are_the_same_place() throws ConfigException {
+    void host_names_with_a_common_address_are_equivalent() throws ConfigException {
         InitialCluster cluster = InitialCluster.parse("a=http://localhost:1", "t");
         InitialCluster.HostResolver resolver = host -> host.equals("other") ? Set.of("10.0.0.1") : Set.of("127.0.0.1");
 

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 class MemberIdsTest {
 
     @Test
-    void a_lone_default_member_has_the_ids_known_from_etcd() throws ConfigException {
+    void default_member_has_the_same_ids_as_in_etcd() throws ConfigException {
         InitialCluster cluster = ServerConfig.of(Map.of()).cluster().initial();
 
         assertThat(cluster.memberId("default")).isEqualTo(MemberId.parse("8e9e05c52164694d"));
@@ -21,7 +21,7 @@ class MemberIdsTest {
     }
 
     @Test
-    void the_local_tutorial_cluster_has_the_ids_known_from_etcd() throws ConfigException {
+    void tutorial_cluster_has_the_same_ids_as_in_etcd() throws ConfigException {
         InitialCluster cluster = InitialCluster.parse(
                 "infra1=http://127.0.0.1:12380,infra2=http://127.0.0.1:22380,infra3=http://127.0.0.1:32380",
                 "etcd-cluster-1");

@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ServerConfigTest {
 
     @Test
-    void without_flags_it_is_etcds_default() throws ConfigException {
+    void defaults_match_etcd() throws ConfigException {
         ServerConfig config = ServerConfig.of(Map.of());
 
         assertThat(config.member().name()).isEqualTo("default");
@@ -57,7 +57,7 @@ class ServerConfigTest {
     }
 
     @Test
-    void a_name_alone_changes_directory_and_cluster() throws ConfigException {
+    void name_determines_default_data_dir_and_initial_cluster() throws ConfigException {
         ServerConfig config =
                 ServerConfig.of(Map.of("name", "a", "initial-advertise-peer-urls", "http://h:1,http://h:2"));
 
@@ -66,7 +66,7 @@ class ServerConfigTest {
     }
 
     @Test
-    void a_quota_below_zero_is_none() throws ConfigException {
+    void negative_quota_disables_the_quota() throws ConfigException {
         assertThat(ServerConfig.of(Map.of("quota-backend-bytes", "-1"))
                         .storage()
                         .quotaBytes())
@@ -91,7 +91,7 @@ class ServerConfigTest {
         "revision, 9223372036854775807, 9223372036854775807",
         "revision, 5us, 5000"
     })
-    void retention_is_a_time_or_a_number_of_revisions(String mode, String text, long retention) throws ConfigException {
+    void retention_is_a_duration_or_a_revision_count(String mode, String text, long retention) throws ConfigException {
         ServerConfig.Compaction compaction = ServerConfig.of(
                         Map.of("auto-compaction-mode", mode, "auto-compaction-retention", text))
                 .storage()
@@ -107,7 +107,7 @@ class ServerConfigTest {
         "9999999999999, 31, PT2562047H47M16.854775807S, 31",
         "2, 32, PT2S, 10"
     })
-    void a_token_life_of_zero_and_a_cost_out_of_range_mean_the_default(
+    void zero_token_ttl_and_out_of_range_bcrypt_cost_select_the_defaults(
             String ttl, String cost, Duration life, int taken) throws ConfigException {
         assertThat(ServerConfig.of(Map.of("auth-token-ttl", ttl, "bcrypt-cost", cost))
                         .client()
@@ -117,7 +117,7 @@ class ServerConfigTest {
 
     @ParameterizedTest
     @CsvSource({"0s, PT10M", "-1s, PT10M", "10ms, PT0.1S", "100ms, PT0.1S", "3s, PT3S"})
-    void the_progress_interval_has_a_floor(String text, Duration interval) throws ConfigException {
+    void progress_interval_has_a_default_and_a_minimum(String text, Duration interval) throws ConfigException {
         assertThat(ServerConfig.of(Map.of("watch-progress-notify-interval", text))
                         .requests()
                         .watchProgressNotifyInterval())
@@ -159,7 +159,7 @@ class ServerConfigTest {
                 "max-request-bytes=2146959360; --max-request-bytes must be at most 2146959359 (set to 2146959360)",
                 "nope=1; flag provided but not defined: -nope",
             })
-    void what_does_not_fit_is_refused_in_etcds_words(String flags, String message) {
+    void invalid_settings_are_rejected_with_etcd_error_texts(String flags, String message) {
         assertThatThrownBy(() -> config(flags))
                 .isInstanceOf(ConfigException.class)
                 .hasMessage(message);
@@ -178,12 +178,12 @@ class ServerConfigTest {
                 "max-request-bytes=2146959359",
                 "log-level=DEBUG",
             })
-    void what_is_just_within_its_limit_is_taken(String flags) throws ConfigException {
+    void boundary_values_are_accepted(String flags) throws ConfigException {
         assertThat(config(flags)).isNotNull();
     }
 
     @Test
-    void log_outputs_are_named_once_each() throws ConfigException {
+    void log_outputs_are_deduplicated_and_journal_is_exclusive() throws ConfigException {
         assertThat(ServerConfig.of(Map.of("log-outputs", "default,stderr,/tmp/x"))
                         .log()
                         .outputs())

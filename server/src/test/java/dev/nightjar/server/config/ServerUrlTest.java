@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ServerUrlTest {
 
     @Test
-    void a_url_falls_into_its_parts_and_back() throws ConfigException {
+    void parse_and_to_string_round_trip() throws ConfigException {
         assertThat(ServerUrl.parse(" https://[::1]:2379 "))
                 .isEqualTo(new ServerUrl(ServerUrl.Scheme.HTTPS, "::1", 2379, ""))
                 .hasToString("https://[::1]:2379");
@@ -30,13 +30,13 @@ class ServerUrlTest {
         "unix:///run/nightjar.sock, /run/nightjar.sock",
         "unix://dir/sock, dir/sock",
     })
-    void a_socket_file_is_named_by_host_port_and_path(String url, String path) throws ConfigException {
+    void socket_path_consists_of_host_port_and_path(String url, String path) throws ConfigException {
         assertThat(ServerUrl.parse(url).socketPath()).isEqualTo(path);
         assertThat(ServerUrl.parse(url)).hasToString(url);
     }
 
     @Test
-    void a_list_is_sorted_and_holds_each_once() throws ConfigException {
+    void list_is_sorted_and_deduplicated() throws ConfigException {
         assertThat(ServerUrl.join(ServerUrl.parseList("http://b:1,http://a:2, http://b:1,http://a:1")))
                 .isEqualTo("http://a:1,http://a:2,http://b:1");
     }
@@ -56,18 +56,18 @@ class ServerUrlTest {
                 "http://a:65536; parse \"http://a:65536\": invalid port \":65536\" after host",
                 "http://[::1:2;  parse \"http://[::1:2\": missing ']' in host",
             })
-    void a_bad_url_is_refused_in_etcds_words(String url, String message) {
+    void invalid_url_is_rejected_with_the_etcd_error_text(String url, String message) {
         assertThatThrownBy(() -> ServerUrl.parse(url)).hasMessage(message);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"http://u@a:1", "http://a:1?x", "http://a:1#x", "http://a b:1"})
-    void what_has_no_meaning_here_is_refused(String url) {
+    void user_info_query_fragment_and_spaces_are_rejected(String url) {
         assertThatThrownBy(() -> ServerUrl.parse(url)).isInstanceOf(ConfigException.class);
     }
 
     @Test
-    void an_empty_list_is_refused() {
+    void empty_list_is_rejected() {
         assertThatThrownBy(() -> ServerUrl.parseAll(java.util.List.of())).hasMessage("no valid URLs given");
     }
 }

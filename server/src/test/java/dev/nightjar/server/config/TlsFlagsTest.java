@@ -26,7 +26,7 @@ final class TlsFlagsTest {
     }
 
     @Test
-    void without_flags_there_is_no_tls() throws Exception {
+    void tls_is_disabled_by_default() throws Exception {
         ServerConfig config = ServerConfig.of(Map.of());
         assertThat(config.client().tls().isGiven()).isFalse();
         assertThat(config.peer().tls().isGiven()).isFalse();
@@ -36,14 +36,14 @@ final class TlsFlagsTest {
     }
 
     @Test
-    void versions_are_a_range() throws Exception {
+    void min_and_max_version_select_the_protocols() throws Exception {
         assertThat(terms("tls-min-version", "TLS1.3").protocols()).containsExactly("TLSv1.3");
         assertThat(terms("tls-max-version", "TLS1.2").protocols()).containsExactly("TLSv1.2");
         assertThat(terms("tls-min-version", "").protocols()).containsExactly("TLSv1.2", "TLSv1.3");
     }
 
     @Test
-    void cipher_suites_have_gos_names() throws Exception {
+    void cipher_suites_accept_go_aliases() throws Exception {
         assertThat(terms("cipher-suites", "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305," + GOOD_SUITE)
                         .cipherSuites())
                 .containsExactly("TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256", GOOD_SUITE);
@@ -61,14 +61,14 @@ final class TlsFlagsTest {
                         + " TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256)",
                 "self-signed-cert-validity | 293 | --self-signed-cert-validity must be at most 292 (set to 293)"
             })
-    void a_value_that_makes_no_sense_is_refused(String flag, String value, String message) {
+    void invalid_value_is_rejected(String flag, String value, String message) {
         assertThatThrownBy(() -> terms(flag, value))
                 .isInstanceOf(ConfigException.class)
                 .hasMessage(message);
     }
 
     @Test
-    void so_are_values_that_make_none_together() {
+    void conflicting_values_are_rejected() {
         assertThatThrownBy(() -> terms("tls-min-version", "TLS1.3", "tls-max-version", "TLS1.2"))
                 .hasMessage("min version (TLS1.3) is greater than max version (TLS1.2)");
         assertThatThrownBy(() -> terms("tls-min-version", "TLS1.3", "cipher-suites", GOOD_SUITE))
@@ -81,7 +81,7 @@ final class TlsFlagsTest {
     }
 
     @Test
-    void what_a_plaintext_port_ignores_is_told() {
+    void settings_ignored_by_a_plaintext_listener_produce_warnings() {
         StartRequest request = CommandLine.read(
                 List.of("--data-dir=d", "--auto-tls", "--cert-file=c", "--key-file=k", "--client-cert-auth"), Map.of());
         assertThat(request)
