@@ -105,7 +105,7 @@ final class ClientPort {
                 .getFirst()
                 .scheduleWithFixedDelay(interceptor::monitorLeader, lookMillis, lookMillis, TimeUnit.MILLISECONDS);
         Map<String, RawHandler> handlers = new Services(
-                        interceptor, authority, config.monitoring().slowRequest())
+                        interceptor, authority, config.monitoring().slowRequestThreshold())
                 .add(new KvService(node, headers, authority, observer, requestLimits))
                 .add(new WatchServer(node, headers, observer))
                 .add(leases)

@@ -60,7 +60,7 @@ final class HttpPort {
     static void check(ServerConfig config) throws StartFailure {
         List<ServerUrl> grpc = config.client().listenUrls();
         List<ServerUrl> http = config.http().listenUrls();
-        boolean canEncrypt = config.client().tls().isGiven();
+        boolean canEncrypt = config.client().tls().isConfigured();
         for (ServerUrl secure : new ServerUrl[] {ServerUrl.firstSecure(grpc), ServerUrl.firstSecure(http)}) {
             if (secure != null && !canEncrypt) {
                 throw new StartFailure("TLS key/cert (--cert-file, --key-file) must be provided for client url "

@@ -58,6 +58,7 @@ final class MemberSettings {
             case PERIODIC -> CompactionSettings.Mode.PERIODIC;
             case REVISION -> CompactionSettings.Mode.REVISION;
         };
-        return new CompactionSettings(mode, asked.retention(), asked.batchLimit(), asked.pause(), maxThrottleDelay);
+        return new CompactionSettings(
+                mode, asked.retention(), asked.batchLimit(), asked.sleepInterval(), maxThrottleDelay);
     }
 }

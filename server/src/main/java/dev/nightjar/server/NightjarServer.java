@@ -154,7 +154,7 @@ public final class NightjarServer implements AutoCloseable {
         EventLoops loops = surroundings.loops().get();
         Deque<Runnable> undo = new ArrayDeque<>(List.of(loops::close));
         try {
-            SlowApplies slow = new SlowApplies(config.monitoring().slowApply(), metrics.slowApplies::inc);
+            SlowApplies slow = new SlowApplies(config.monitoring().slowApplyThreshold(), metrics.slowApplies::inc);
             MemberAddresses addresses =
                     new MemberAddresses(bootstrap.members(), config.peer().advertiseUrls());
             PeerConnections network =
@@ -179,7 +179,7 @@ public final class NightjarServer implements AutoCloseable {
             showFigures(metrics, config, node);
             CallsUnderWay calls = new CallsUnderWay(
                     new GrpcMetrics(
-                            metrics, ClientPort.methods(), config.monitoring().extensive()),
+                            metrics, ClientPort.methods(), config.monitoring().extensiveMetrics()),
                     ClientPort.ENDLESS);
             MonitoringPages monitoring = new MonitoringPages(new NodeHealth(node), metrics, node.scrapes());
             RequestBudget budget = ClientPort.budget(config, metrics);
@@ -205,7 +205,7 @@ public final class NightjarServer implements AutoCloseable {
                             (method, handler) ->
                                     traces.of(method, surroundings.interceptor().apply(method, handler)),
                             budget));
-            StartDefragmentation.begin(node, config.storage().startDefragMegabytes());
+            StartDefragmentation.begin(node, config.storage().defragThresholdMegabytes());
             undo.clear();
             return new NightjarServer(config, loops, node, new Ports(clients, metricsPort, calls, traces, peers))
                     .advertiseBoundPorts();
@@ -308,7 +308,7 @@ public final class NightjarServer implements AutoCloseable {
             ServerConfig.Http config, Node node, MonitoringPages monitoring) {
         DebugPages debug = new DebugPages(
                 () -> NodeVariables.of(node),
-                config.debugPages() ? new WatcherListing(node::surveyWatches, node.scrapes()) : null,
+                config.debugEndpoints() ? new WatcherListing(node::surveyWatches, node.scrapes()) : null,
                 node.scrapes());
         return gateway -> new AccessRules(
                 config.corsOrigins(),

@@ -50,7 +50,7 @@ final class PeerPort implements AutoCloseable {
                 identity.memberId(),
                 addresses,
                 loops,
-                config.peer().links().silence(),
+                config.peer().links().readTimeout(),
                 loops::runBlocking,
                 new CallersTls(config),
                 new PeerMetrics(metrics, identity.memberId(), addresses));
@@ -99,7 +99,7 @@ final class PeerPort implements AutoCloseable {
             ServerUrl secure = ServerUrl.firstSecure(urls);
             if (secure != null) {
                 TlsConfig tls = config.peer().tls();
-                if (!tls.isGiven()) {
+                if (!tls.isConfigured()) {
                     throw new StartFailure("cannot listen on TLS for " + secure.authority()
                             + ": KeyFile and CertFile are not presented");
                 }

@@ -157,7 +157,7 @@ class PeerTlsTest {
                 TestPeers.CLUSTER,
                 new MemberId(3),
                 null,
-                TlsEndpoint.openForCalls(new ServerConfig.Links(links.tls(), "cluster.invalid", links.silence())));
+                TlsEndpoint.openForCalls(new ServerConfig.Links(links.tls(), "cluster.invalid", links.readTimeout())));
         assertAnswers(three, 1);
         assertThat(one.network().isExpelled()).isFalse();
     }

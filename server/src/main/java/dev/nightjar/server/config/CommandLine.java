@@ -15,17 +15,18 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>{@code -flag} and {@code --flag} are equivalent. A value follows {@code =} or is the next argument; boolean flags
  * take a value only after {@code =}. The last occurrence wins. Parsing stops at the first non-flag argument or after
- * {@code --}. Unset flags are taken from the {@link Environment}. A {@link ConfigFile} replaces both sources.
+ * {@code --}. Unset flags are taken from the {@link EnvironmentVariables}. A {@link ConfigFile} replaces both sources.
  */
 public final class CommandLine {
-    private static final String LOADED = "loaded server configuration, other configuration command line flags and"
-            + " environment variables will be ignored if provided";
+    private static final String FILE_LOADED_MESSAGE =
+            "loaded server configuration, other configuration command line flags and"
+                    + " environment variables will be ignored if provided";
 
     /** Flags whose values are redacted. The user flag is included because it accepts {@code user:password}. */
     private static final Set<String> SECRET_FLAGS = Set.of("discovery-password", "discovery-user");
 
     private final FlagValues values = new FlagValues();
-    private @Nullable String leftOver;
+    private @Nullable String positionalArgument;
     private boolean help;
 
     private CommandLine() {}
@@ -41,8 +42,9 @@ public final class CommandLine {
         if (commandLine.help) {
             return new StartRequest.Help();
         }
-        if (commandLine.leftOver != null) {
-            return new StartRequest.Unusable(List.of(failure("\"" + commandLine.leftOver + "\" is not a valid flag")));
+        if (commandLine.positionalArgument != null) {
+            return new StartRequest.Unusable(
+                    List.of(failure("\"" + commandLine.positionalArgument + "\" is not a valid flag")));
         }
         if (commandLine.values.get(Flags.VERSION)) {
             return new StartRequest.Version();
@@ -80,13 +82,13 @@ public final class CommandLine {
             throws ConfigException {
         String file = flags.get(Flags.CONFIG_FILE);
         if (file.isEmpty()) {
-            file = Environment.valueOf(Flags.CONFIG_FILE, environment);
+            file = EnvironmentVariables.valueOf(Flags.CONFIG_FILE, environment);
         }
         FlagValues values = flags;
         if (!file.isEmpty()) {
             values = ConfigFile.read(file);
-            notices.add(new StartRequest.Notice(LogLevel.INFO, LOADED, Map.of("path", file)));
-        } else if (!Environment.apply(environment, values, notices)) {
+            notices.add(new StartRequest.Notice(LogLevel.INFO, FILE_LOADED_MESSAGE, Map.of("path", file)));
+        } else if (!EnvironmentVariables.apply(environment, values, notices)) {
             return new StartRequest.Unusable(List.copyOf(notices));
         }
         try {
@@ -107,25 +109,25 @@ public final class CommandLine {
     private void parse(List<String> arguments) throws ConfigException {
         int next = 0;
         while (next < arguments.size() && !help) {
-            String word = arguments.get(next);
-            if (word.length() < 2 || word.charAt(0) != '-') {
-                leftOver = word;
+            String argument = arguments.get(next);
+            if (argument.length() < 2 || argument.charAt(0) != '-') {
+                positionalArgument = argument;
                 return;
             }
             next++;
-            if (word.equals("--")) {
-                leftOver = next < arguments.size() ? arguments.get(next) : null;
+            if (argument.equals("--")) {
+                positionalArgument = next < arguments.size() ? arguments.get(next) : null;
                 return;
             }
-            next += flag(word, next < arguments.size() ? arguments.get(next) : null);
+            next += flag(argument, next < arguments.size() ? arguments.get(next) : null);
         }
     }
 
     /** Parses one flag and returns the number of following arguments that it consumed. */
-    private int flag(String word, @Nullable String following) throws ConfigException {
-        String body = word.substring(word.startsWith("--") ? 2 : 1);
+    private int flag(String argument, @Nullable String following) throws ConfigException {
+        String body = argument.substring(argument.startsWith("--") ? 2 : 1);
         if (body.isEmpty() || body.startsWith("-") || body.startsWith("=")) {
-            throw new ConfigException("bad flag syntax: " + word);
+            throw new ConfigException("bad flag syntax: " + argument);
         }
         int equals = body.indexOf('=');
         String name = equals < 0 ? body : body.substring(0, equals);
@@ -152,11 +154,11 @@ public final class CommandLine {
         return equals < 0 ? 1 : 0;
     }
 
-    private void set(Flag<?> flag, String value, String complaint) throws ConfigException {
+    private void set(Flag<?> flag, String value, String errorFormat) throws ConfigException {
         try {
             values.set(flag, value);
         } catch (ConfigException e) {
-            throw new ConfigException(complaint.formatted(value, flag.name(), e.getMessage()));
+            throw new ConfigException(errorFormat.formatted(value, flag.name(), e.getMessage()));
         }
     }
 }

@@ -34,13 +34,14 @@ import org.snakeyaml.engine.v2.schema.FailsafeSchema;
  * ignored. A list may be a comma-separated string, and a duration may be an integer number of nanoseconds.
  */
 final class ConfigFile {
-    private static final Pattern WHOLE_NUMBER = Pattern.compile("[+-]?\\d+");
+    private static final Pattern INTEGER = Pattern.compile("[+-]?\\d+");
 
     /** An address in TEST-NET-1, used to look up the default route. */
-    private static final InetSocketAddress ELSEWHERE = new InetSocketAddress("192.0.2.1", 9);
+    private static final InetSocketAddress ROUTE_PROBE = new InetSocketAddress("192.0.2.1", 9);
 
     /** The additional boolean literals of YAML 1.1. */
-    private static final Map<String, String> BOOLS = Map.of("yes", "true", "on", "true", "no", "false", "off", "false");
+    private static final Map<String, String> YAML_BOOLEANS =
+            Map.of("yes", "true", "on", "true", "no", "false", "off", "false");
 
     private ConfigFile() {}
 
@@ -54,7 +55,7 @@ final class ConfigFile {
             }
         }
         if (!values.isSet(Flags.ADVERTISE_CLIENT_URLS)) {
-            values.set(Flags.ADVERTISE_CLIENT_URLS, advertised(values.get(Flags.LISTEN_CLIENT_URLS)));
+            values.set(Flags.ADVERTISE_CLIENT_URLS, defaultAdvertiseUrl(values.get(Flags.LISTEN_CLIENT_URLS)));
         }
         return values;
     }
@@ -90,13 +91,13 @@ final class ConfigFile {
      * Returns the client URL to advertise if the file sets none. For a listener on 0.0.0.0 this is the local address of
      * the default route; otherwise it is empty, which selects the flag's default.
      */
-    private static String advertised(List<ServerUrl> listen) {
-        ServerUrl first = listen.getFirst();
+    private static String defaultAdvertiseUrl(List<ServerUrl> listenUrls) {
+        ServerUrl first = listenUrls.getFirst();
         if (!first.host().equals("0.0.0.0")) {
             return "";
         }
         try (DatagramSocket socket = new DatagramSocket()) {
-            socket.connect(ELSEWHERE); // selects a route without sending anything
+            socket.connect(ROUTE_PROBE); // selects a route without sending anything
             String host = socket.getLocalAddress().getHostAddress();
             return new ServerUrl(ServerUrl.Scheme.HTTP, host, first.port(), "").toString();
         } catch (SocketException | UncheckedIOException e) {
@@ -143,10 +144,10 @@ final class ConfigFile {
             return;
         }
         String value = text;
-        if (flag.type() == FlagType.DURATION && WHOLE_NUMBER.matcher(text).matches()) {
+        if (flag.type() == FlagType.DURATION && INTEGER.matcher(text).matches()) {
             value = text + "ns";
         } else if (flag.isBool()) {
-            value = BOOLS.getOrDefault(text.toLowerCase(Locale.ROOT), text);
+            value = YAML_BOOLEANS.getOrDefault(text.toLowerCase(Locale.ROOT), text);
         }
         try {
             values.set(flag, value);

@@ -184,7 +184,7 @@ final class ConfigReader {
                 endpoints,
                 srv,
                 flags.get(Flags.DISCOVERY_SRV_NAME),
-                new Discovery.Pace(
+                new Discovery.Timeouts(
                         flags.get(Flags.DISCOVERY_DIAL_TIMEOUT),
                         flags.get(Flags.DISCOVERY_REQUEST_TIMEOUT),
                         flags.get(Flags.DISCOVERY_KEEPALIVE_TIME),

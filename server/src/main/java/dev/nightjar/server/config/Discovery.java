@@ -14,10 +14,11 @@ import java.util.List;
  * @param srv the DNS domain; empty if SRV discovery is not used
  * @param srvName suffix of the service name in the SRV records
  */
-public record Discovery(String token, List<String> endpoints, String srv, String srvName, Pace pace, Access access) {
+public record Discovery(
+        String token, List<String> endpoints, String srv, String srvName, Timeouts pace, Access access) {
 
     /** Timeouts of the discovery client. */
-    public record Pace(
+    public record Timeouts(
             Duration dialTimeout, Duration requestTimeout, Duration keepaliveTime, Duration keepaliveTimeout) {}
 
     /** TLS settings and credentials of the discovery client. Unset values are empty. */
@@ -38,7 +39,7 @@ public record Discovery(String token, List<String> endpoints, String srv, String
     }
 
     /** Returns whether either kind of discovery is configured. */
-    public boolean isGiven() {
+    public boolean isConfigured() {
         return !endpoints.isEmpty() || !srv.isEmpty();
     }
 }

@@ -15,9 +15,9 @@ import java.util.TreeMap;
 /**
  * etcd's feature gates. Immutable.
  *
- * @param given the explicitly set gates, with {@code AllAlpha} and {@code AllBeta} expanded
+ * @param overrides the explicitly set gates, with {@code AllAlpha} and {@code AllBeta} expanded
  */
-public record FeatureGates(SortedMap<String, Boolean> given) {
+public record FeatureGates(SortedMap<String, Boolean> overrides) {
     /** Periodically compare compaction hashes across members. */
     public static final String COMPACT_HASH_CHECK = "CompactHashCheck";
 
@@ -43,12 +43,12 @@ public record FeatureGates(SortedMap<String, Boolean> given) {
     private static final Map<String, Set<String>> GROUPS = Map.of("AllAlpha", ALPHA, "AllBeta", BETA);
 
     public FeatureGates {
-        given = Collections.unmodifiableSortedMap(new TreeMap<>(given));
+        overrides = Collections.unmodifiableSortedMap(new TreeMap<>(overrides));
     }
 
     /** Parses {@code name=bool,name=bool}. */
     static FeatureGates parse(String text) throws ConfigException {
-        SortedMap<String, Boolean> given = new TreeMap<>();
+        SortedMap<String, Boolean> overrides = new TreeMap<>();
         for (String part : text.split(",", -1)) {
             if (!part.isEmpty()) {
                 int equals = part.indexOf('=');
@@ -56,24 +56,24 @@ public record FeatureGates(SortedMap<String, Boolean> given) {
                 if (equals < 0) {
                     throw new ConfigException("missing bool value for " + name);
                 }
-                given.put(name, bool(name, part.substring(equals + 1).strip()));
+                overrides.put(name, parseBool(name, part.substring(equals + 1).strip()));
             }
         }
-        for (String name : given.keySet()) {
+        for (String name : overrides.keySet()) {
             if (!ALPHA.contains(name) && !BETA.contains(name) && !GROUPS.containsKey(name)) {
                 throw new ConfigException("unrecognized feature gate: " + name);
             }
         }
         GROUPS.forEach((group, names) -> {
-            Boolean all = given.get(group);
-            if (all != null) {
-                names.forEach(name -> given.putIfAbsent(name, all));
+            Boolean groupValue = overrides.get(group);
+            if (groupValue != null) {
+                names.forEach(name -> overrides.putIfAbsent(name, groupValue));
             }
         });
-        return new FeatureGates(given);
+        return new FeatureGates(overrides);
     }
 
-    private static boolean bool(String name, String value) throws ConfigException {
+    private static boolean parseBool(String name, String value) throws ConfigException {
         try {
             return FlagType.BOOL.parse(value);
         } catch (ConfigException e) {
@@ -83,7 +83,7 @@ public record FeatureGates(SortedMap<String, Boolean> given) {
     }
 
     public boolean isOn(String name) {
-        return given.getOrDefault(name, BETA.contains(name) || name.equals(COMPACT_HASH_CHECK));
+        return overrides.getOrDefault(name, BETA.contains(name) || name.equals(COMPACT_HASH_CHECK));
     }
 
     /** Returns the stage ({@code ALPHA} or {@code BETA}) of every gate, by name. */
@@ -97,7 +97,7 @@ public record FeatureGates(SortedMap<String, Boolean> given) {
     /** Returns the explicitly set gates in flag syntax. */
     public String text() {
         StringJoiner gates = new StringJoiner(",");
-        given.forEach((name, on) -> gates.add(name + "=" + on));
+        overrides.forEach((name, enabled) -> gates.add(name + "=" + enabled));
         return gates.toString();
     }
 }

@@ -28,25 +28,27 @@ final class FlagType<T> {
             "origins", text -> text.equals("*") ? List.of(text) : ServerUrl.texts(ServerUrl.parseList(text)));
     static final FlagType<FeatureGates> GATES = new FlagType<>("gates", FeatureGates::parse);
     static final FlagType<Long> INT64 =
-            new FlagType<>("int", text -> number(text, BigInteger.valueOf(Long.MIN_VALUE), Long.MAX_VALUE));
-    static final FlagType<Long> UINT = new FlagType<>("uint", text -> number(text, BigInteger.ZERO, Long.MAX_VALUE));
-    static final FlagType<Long> UINT32 = new FlagType<>("uint32", text -> number(text, BigInteger.ZERO, 0xffff_ffffL));
+            new FlagType<>("int", text -> parseInteger(text, BigInteger.valueOf(Long.MIN_VALUE), Long.MAX_VALUE));
+    static final FlagType<Long> UINT =
+            new FlagType<>("uint", text -> parseInteger(text, BigInteger.ZERO, Long.MAX_VALUE));
+    static final FlagType<Long> UINT32 =
+            new FlagType<>("uint32", text -> parseInteger(text, BigInteger.ZERO, 0xffff_ffffL));
 
     /** A Go integer literal, with optional base prefix and underscores. */
     private static final Pattern NUMBER =
             Pattern.compile("[+-]?(?:0[xX](?:_?[0-9a-fA-F])+|0[bB](?:_?[01])+|0[oO]?(?:_?[0-7])+|0|[1-9](?:_?[0-9])*)");
 
     private final String label;
-    private final Reader<T> reader;
+    private final Parser<T> parser;
 
-    private FlagType(String label, Reader<T> reader) {
+    private FlagType(String label, Parser<T> parser) {
         this.label = label;
-        this.reader = reader;
+        this.parser = parser;
     }
 
     /** Returns a type that accepts one of the given values. */
-    static FlagType<String> choice(String... words) {
-        List<String> allowed = List.of(words);
+    static FlagType<String> choice(String... values) {
+        List<String> allowed = List.of(values);
         return new FlagType<>(String.join("|", allowed), text -> {
             if (!allowed.contains(text)) {
                 throw new ConfigException("invalid value");
@@ -56,12 +58,12 @@ final class FlagType<T> {
     }
 
     /** Returns a type that accepts a comma-separated selection of the given values. */
-    static FlagType<String> choices(String... words) {
-        List<String> allowed = List.of(words);
+    static FlagType<String> choices(String... values) {
+        List<String> allowed = List.of(values);
         return new FlagType<>(String.join("|", allowed), text -> {
-            for (String word : text.split(",", -1)) {
-                if (!allowed.contains(word)) {
-                    throw new ConfigException("invalid value \"" + word + "\"");
+            for (String value : text.split(",", -1)) {
+                if (!allowed.contains(value)) {
+                    throw new ConfigException("invalid value \"" + value + "\"");
                 }
             }
             return text;
@@ -70,7 +72,7 @@ final class FlagType<T> {
 
     /** Parses a value. The exception's message does not name the flag. */
     T parse(String text) throws ConfigException {
-        return reader.read(text);
+        return parser.parse(text);
     }
 
     String label() {
@@ -86,21 +88,21 @@ final class FlagType<T> {
         };
     }
 
-    private static Long number(String text, BigInteger least, long most) throws ConfigException {
+    private static Long parseInteger(String text, BigInteger min, long max) throws ConfigException {
         if (!NUMBER.matcher(text).matches()) {
             throw new ConfigException("parse error");
         }
-        BigInteger value = literal(text.replace("_", ""));
-        if (least.signum() == 0 && (text.startsWith("-") || text.startsWith("+"))) {
+        BigInteger value = parseLiteral(text.replace("_", ""));
+        if (min.signum() == 0 && (text.startsWith("-") || text.startsWith("+"))) {
             throw new ConfigException("parse error");
         }
-        if (value.compareTo(least) < 0 || value.compareTo(BigInteger.valueOf(most)) > 0) {
+        if (value.compareTo(min) < 0 || value.compareTo(BigInteger.valueOf(max)) > 0) {
             throw new ConfigException("value out of range");
         }
         return value.longValue();
     }
 
-    private static BigInteger literal(String text) {
+    private static BigInteger parseLiteral(String text) {
         boolean negative = text.startsWith("-");
         String digits = negative || text.startsWith("+") ? text.substring(1) : text;
         BigInteger value;
@@ -118,7 +120,7 @@ final class FlagType<T> {
     }
 
     @FunctionalInterface
-    private interface Reader<T> {
-        T read(String text) throws ConfigException;
+    private interface Parser<T> {
+        T parse(String text) throws ConfigException;
     }
 }

@@ -42,7 +42,7 @@ final class FlagValues {
     }
 
     /** Returns a copy of the flags that are set. */
-    Set<Flag<?>> flags() {
+    Set<Flag<?>> explicitFlags() {
         return Set.copyOf(set.keySet());
     }
 

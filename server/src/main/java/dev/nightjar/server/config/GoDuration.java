@@ -13,15 +13,16 @@ import java.util.regex.Pattern;
  * a signed 64-bit nanosecond count, about 292 years.
  */
 public final class GoDuration {
-    private static final Pattern WHOLE = Pattern.compile("[+-]?(?:(?:\\d+\\.?\\d*|\\.\\d+)(?:ns|us|µs|μs|ms|s|m|h))+");
-    private static final Pattern PART = Pattern.compile("(\\d+\\.?\\d*|\\.\\d+)(ns|us|µs|μs|ms|s|m|h)");
+    private static final Pattern DURATION =
+            Pattern.compile("[+-]?(?:(?:\\d+\\.?\\d*|\\.\\d+)(?:ns|us|µs|μs|ms|s|m|h))+");
+    private static final Pattern COMPONENT = Pattern.compile("(\\d+\\.?\\d*|\\.\\d+)(ns|us|µs|μs|ms|s|m|h)");
 
     private static final long MICRO = 1_000L;
     private static final long MILLI = 1_000_000L;
     private static final long SECOND = 1_000_000_000L;
 
     /** The largest fraction that can take another digit without overflow. */
-    private static final long MOST_FRACTION = Long.MAX_VALUE / 10 - 1;
+    private static final long MAX_FRACTION = Long.MAX_VALUE / 10 - 1;
 
     private GoDuration() {}
 
@@ -31,11 +32,11 @@ public final class GoDuration {
         if (unsigned.equals("0")) {
             return Duration.ZERO;
         }
-        if (!WHOLE.matcher(text).matches()) {
+        if (!DURATION.matcher(text).matches()) {
             throw new ConfigException("parse error");
         }
         long nanos = 0;
-        Matcher part = PART.matcher(unsigned);
+        Matcher part = COMPONENT.matcher(unsigned);
         try {
             while (part.find()) {
                 nanos = Math.addExact(nanos, nanos(part.group(1), unitNanos(part.group(2))));
@@ -74,7 +75,7 @@ public final class GoDuration {
         }
         long fraction = 0;
         double scale = 1;
-        for (int i = point + 1; point >= 0 && i < number.length() && fraction <= MOST_FRACTION; i++) {
+        for (int i = point + 1; point >= 0 && i < number.length() && fraction <= MAX_FRACTION; i++) {
             fraction = 10 * fraction + number.charAt(i) - '0';
             scale *= 10;
         }
@@ -95,12 +96,12 @@ public final class GoDuration {
         if (nanos < 0) {
             out.append('-');
         }
-        long rest = Math.abs(nanos); // treated as unsigned below, which covers Long.MIN_VALUE
-        if (Long.compareUnsigned(rest, SECOND) < 0) {
-            appendSubSecond(out, rest);
+        long magnitude = Math.abs(nanos); // treated as unsigned below, which covers Long.MIN_VALUE
+        if (Long.compareUnsigned(magnitude, SECOND) < 0) {
+            appendSubSecond(out, magnitude);
             return out.toString();
         }
-        long seconds = Long.divideUnsigned(rest, SECOND);
+        long seconds = Long.divideUnsigned(magnitude, SECOND);
         long hours = seconds / 3600;
         long minutes = seconds / 60 % 60;
         if (hours > 0) {
@@ -109,7 +110,7 @@ public final class GoDuration {
         if (hours > 0 || minutes > 0) {
             out.append(minutes).append('m');
         }
-        appendDecimal(out, seconds % 60, Long.remainderUnsigned(rest, SECOND), 9);
+        appendDecimal(out, seconds % 60, Long.remainderUnsigned(magnitude, SECOND), 9);
         return out.append('s').toString();
     }
 

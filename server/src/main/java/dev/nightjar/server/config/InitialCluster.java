@@ -60,7 +60,7 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
      * names are equivalent if they resolve to a common address.
      */
     public void checkMember(String name, List<ServerUrl> advertised, HostResolver resolver) throws ConfigException {
-        checkSame(name, checkListed(name), advertised, resolver);
+        checkAdvertised(name, checkListed(name), advertised, resolver);
     }
 
     /** Verifies that the member is listed and that no URL occurs twice, and returns the member's URLs. */
@@ -90,8 +90,8 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
 
     private @Nullable String firstMatch(List<ServerUrl> urls, HostResolver resolver) {
         for (Map.Entry<String, List<ServerUrl>> member : members.entrySet()) {
-            if (without(member.getValue(), urls, resolver).isEmpty()
-                    && without(urls, member.getValue(), resolver).isEmpty()) {
+            if (difference(member.getValue(), urls, resolver).isEmpty()
+                    && difference(urls, member.getValue(), resolver).isEmpty()) {
                 return member.getKey();
             }
         }
@@ -101,33 +101,33 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
     /** Returns the peer URLs of all members except the named one. */
     public List<ServerUrl> urlsOfOthers(String name) {
         List<ServerUrl> urls = new ArrayList<>();
-        members.forEach((each, theirs) -> urls.addAll(each.equals(name) ? List.of() : theirs));
+        members.forEach((memberName, memberUrls) -> urls.addAll(memberName.equals(name) ? List.of() : memberUrls));
         return urls;
     }
 
-    private static void checkSame(
+    private static void checkAdvertised(
             String name, List<ServerUrl> listed, List<ServerUrl> advertised, HostResolver resolver)
             throws ConfigException {
-        List<ServerUrl> missing = without(listed, advertised, resolver);
+        List<ServerUrl> missing = difference(listed, advertised, resolver);
         if (!missing.isEmpty()) {
-            throw new ConfigException("--initial-cluster has " + named(name, missing)
+            throw new ConfigException("--initial-cluster has " + format(name, missing)
                     + " but missing from --initial-advertise-peer-urls=" + ServerUrl.join(advertised));
         }
-        List<ServerUrl> extra = without(advertised, listed, resolver);
+        List<ServerUrl> extra = difference(advertised, listed, resolver);
         if (!extra.isEmpty()) {
             throw new ConfigException("--initial-advertise-peer-urls has " + ServerUrl.join(extra)
-                    + " but missing from --initial-cluster=" + named(name, listed));
+                    + " but missing from --initial-cluster=" + format(name, listed));
         }
     }
 
-    private static List<ServerUrl> without(List<ServerUrl> from, List<ServerUrl> these, HostResolver resolver) {
-        List<ServerUrl> rest = new ArrayList<>();
+    private static List<ServerUrl> difference(List<ServerUrl> from, List<ServerUrl> others, HostResolver resolver) {
+        List<ServerUrl> result = new ArrayList<>();
         for (ServerUrl url : from) {
-            if (!these.contains(url) && these.stream().noneMatch(other -> resolver.samePlace(url, other))) {
-                rest.add(url);
+            if (!others.contains(url) && others.stream().noneMatch(other -> resolver.samePlace(url, other))) {
+                result.add(url);
             }
         }
-        return rest;
+        return result;
     }
 
     /** Returns the ID of a listed member. */
@@ -146,11 +146,11 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
     /** Returns the members in flag syntax. */
     public String text() {
         List<String> parts = new ArrayList<>();
-        members.forEach((name, urls) -> parts.add(named(name, urls)));
+        members.forEach((name, urls) -> parts.add(format(name, urls)));
         return String.join(",", parts);
     }
 
-    private static String named(String name, List<ServerUrl> urls) {
+    private static String format(String name, List<ServerUrl> urls) {
         return urls.stream().map(url -> name + "=" + url).collect(Collectors.joining(","));
     }
 

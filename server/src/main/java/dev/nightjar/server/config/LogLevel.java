@@ -21,11 +21,11 @@ public enum LogLevel {
             case "" -> INFO;
             case "warning" -> WARN;
             case "dpanic" -> PANIC;
-            default -> named(text);
+            default -> forName(text);
         };
     }
 
-    private static LogLevel named(String text) throws ConfigException {
+    private static LogLevel forName(String text) throws ConfigException {
         for (LogLevel level : values()) {
             if (level.text().equals(text.toLowerCase(Locale.ROOT))) {
                 return level;

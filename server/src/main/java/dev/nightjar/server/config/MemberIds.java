@@ -31,7 +31,7 @@ public final class MemberIds {
             sha1.update(url.getBytes(StandardCharsets.UTF_8));
         }
         sha1.update(token.getBytes(StandardCharsets.UTF_8));
-        return new MemberId(head(sha1));
+        return new MemberId(firstEightBytes(sha1));
     }
 
     /** Returns the first eight bytes of the SHA-1 of the big-endian member IDs in ascending unsigned order. */
@@ -40,10 +40,10 @@ public final class MemberIds {
         for (MemberId member : members.stream().sorted().toList()) {
             sha1.update(ByteBuffer.allocate(Long.BYTES).putLong(member.value()).array());
         }
-        return head(sha1);
+        return firstEightBytes(sha1);
     }
 
-    private static long head(MessageDigest digest) {
+    private static long firstEightBytes(MessageDigest digest) {
         return ByteBuffer.wrap(digest.digest()).getLong();
     }
 

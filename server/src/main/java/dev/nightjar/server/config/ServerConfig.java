@@ -83,9 +83,9 @@ public record ServerConfig(
      *
      * @param tls if {@code auto} is set, peers are expected to have self-signed certificates
      * @param serverName the name that peer certificates must be valid for, or empty for the host of each URL
-     * @param silence time without inbound data after which a connection is considered dead
+     * @param readTimeout time without inbound data after which a connection is considered dead
      */
-    public record Links(TlsConfig tls, String serverName, Duration silence) {}
+    public record Links(TlsConfig tls, String serverName, Duration readTimeout) {}
 
     /** Client traffic. */
     public record Client(
@@ -97,7 +97,7 @@ public record ServerConfig(
      * @param listenUrls HTTP-only listeners; if there are any, the client listeners serve only gRPC
      * @param corsOrigins allowed origins, or {@code *} alone
      * @param hosts allowed {@code Host} values for plaintext requests, or {@code *} alone
-     * @param debugPages whether {@code /debug/pprof/} and {@code /debug/watchers} are served
+     * @param debugEndpoints whether {@code /debug/pprof/} and {@code /debug/watchers} are served
      */
     public record Http(
             List<ServerUrl> listenUrls,
@@ -105,7 +105,7 @@ public record ServerConfig(
             List<String> corsOrigins,
             List<String> hosts,
             boolean gateway,
-            boolean debugPages) {}
+            boolean debugEndpoints) {}
 
     /** @param token the unparsed value of {@code --auth-token} */
     public record Auth(String token, Duration simpleTokenTtl, int bcryptCost) {}
@@ -132,14 +132,14 @@ public record ServerConfig(
      * Store settings. {@code maxSnapshots} and {@code maxWals} are kept only for etcd's startup log line.
      *
      * @param quotaBackendBytes the flag value; see {@link #quotaBytes} for the effective quota
-     * @param startDefragMegabytes reclaimable space that triggers a defragmentation at startup; zero disables it
+     * @param defragThresholdMegabytes reclaimable space that triggers a defragmentation at startup; zero disables it
      * @param scrubInterval zero disables scrubbing
      */
     public record Storage(
             long quotaBackendBytes,
             boolean fsync,
             Compaction compaction,
-            long startDefragMegabytes,
+            long defragThresholdMegabytes,
             long maxSnapshots,
             long maxWals,
             Duration scrubInterval) {
@@ -158,7 +158,7 @@ public record ServerConfig(
      *
      * @param retention nanoseconds or revisions, depending on {@code mode}; 0 disables automatic compaction
      */
-    public record Compaction(CompactionMode mode, long retention, long batchLimit, Duration pause) {}
+    public record Compaction(CompactionMode mode, long retention, long batchLimit, Duration sleepInterval) {}
 
     /** Whether automatic compaction retains a time span or a number of revisions. */
     public enum CompactionMode {
@@ -216,9 +216,10 @@ public record ServerConfig(
     /**
      * Metrics, tracing and the latency thresholds for warnings.
      *
-     * @param extensive whether gRPC latency histograms are exported
+     * @param extensiveMetrics whether gRPC latency histograms are exported
      */
-    public record Monitoring(boolean extensive, Duration slowApply, Duration slowRequest, Tracing tracing) {}
+    public record Monitoring(
+            boolean extensiveMetrics, Duration slowApplyThreshold, Duration slowRequestThreshold, Tracing tracing) {}
 
     /**
      * OpenTelemetry settings.

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.config;
 
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.TreeMap;
@@ -22,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 public record ServerUrl(Scheme scheme, String host, int port, String path) {
 
     /** Whitespace, characters that are illegal in URLs, and the query and fragment delimiters. */
-    private static final Pattern MEANINGLESS = Pattern.compile("[\\s\\p{Cntrl}<>\"\\\\^`{|}?#]");
+    private static final Pattern ILLEGAL_CHARACTER = Pattern.compile("[\\s\\p{Cntrl}<>\"\\\\^`{|}?#]");
 
     /** The supported URL schemes. */
     public enum Scheme {
@@ -66,14 +65,14 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
     public static ServerUrl parse(String raw) throws ConfigException {
         String text = raw.strip();
         int colon = text.indexOf("://");
-        Scheme scheme = colon < 0 ? null : schemeOf(text.substring(0, colon));
+        Scheme scheme = colon < 0 ? null : parseScheme(text.substring(0, colon));
         if (scheme == null) {
             throw new ConfigException("URL scheme must be http, https, unix, or unixs: " + text);
         }
-        String rest = text.substring(colon + 3);
-        int slash = rest.indexOf('/');
-        String authority = slash < 0 ? rest : rest.substring(0, slash);
-        String path = slash < 0 ? "" : rest.substring(slash);
+        String remainder = text.substring(colon + 3);
+        int slash = remainder.indexOf('/');
+        String authority = slash < 0 ? remainder : remainder.substring(0, slash);
+        String path = slash < 0 ? "" : remainder.substring(slash);
         checkCharacters(text, authority);
         HostPort hostPort = HostPort.split(text, authority);
         if (!scheme.local()) {
@@ -98,8 +97,8 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
             throw new ConfigException("no valid URLs given");
         }
         TreeMap<String, ServerUrl> sorted = new TreeMap<>();
-        for (String one : texts) {
-            ServerUrl url = parse(one);
+        for (String text : texts) {
+            ServerUrl url = parse(text);
             sorted.put(url.toString(), url);
         }
         return List.copyOf(sorted.values());
@@ -121,11 +120,7 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
     }
 
     public static List<String> texts(List<ServerUrl> urls) {
-        List<String> texts = new ArrayList<>(urls.size());
-        for (ServerUrl url : urls) {
-            texts.add(url.toString());
-        }
-        return texts;
+        return urls.stream().map(ServerUrl::toString).toList();
     }
 
     /** Returns the path of a Unix socket. It is relative unless the host is empty, as in {@code unix:///run/a.sock}. */
@@ -140,8 +135,8 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
 
     /** Returns {@code host:port}, with an IPv6 address in brackets. */
     public String authority() {
-        String shown = host.indexOf(':') >= 0 ? "[" + host + "]" : host;
-        return port < 0 ? shown : shown + ":" + port;
+        String bracketed = host.indexOf(':') >= 0 ? "[" + host + "]" : host;
+        return port < 0 ? bracketed : bracketed + ":" + port;
     }
 
     @Override
@@ -149,7 +144,7 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
         return scheme.text() + "://" + authority() + path;
     }
 
-    private static @Nullable Scheme schemeOf(String text) {
+    private static @Nullable Scheme parseScheme(String text) {
         for (Scheme scheme : Scheme.values()) {
             if (scheme.text().equals(text.toLowerCase(Locale.ROOT))) {
                 return scheme;
@@ -159,7 +154,7 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
     }
 
     private static void checkCharacters(String text, String authority) throws ConfigException {
-        if (MEANINGLESS.matcher(text).find() || authority.indexOf('@') >= 0) {
+        if (ILLEGAL_CHARACTER.matcher(text).find() || authority.indexOf('@') >= 0) {
             throw new ConfigException("URL must only consist of scheme, host and port: " + text);
         }
     }
@@ -170,36 +165,36 @@ public record ServerUrl(Scheme scheme, String host, int port, String path) {
 
         static HostPort split(String url, String authority) throws ConfigException {
             String host;
-            String after;
+            String portSuffix;
             if (authority.startsWith("[")) {
                 int close = authority.indexOf(']');
                 if (close < 0) {
                     throw new ConfigException("parse \"" + url + "\": missing ']' in host");
                 }
                 host = authority.substring(1, close);
-                after = authority.substring(close + 1);
+                portSuffix = authority.substring(close + 1);
             } else {
                 int colon = authority.lastIndexOf(':');
                 host = colon < 0 ? authority : authority.substring(0, colon);
-                after = colon < 0 ? "" : authority.substring(colon);
+                portSuffix = colon < 0 ? "" : authority.substring(colon);
             }
-            if (after.isEmpty()) {
+            if (portSuffix.isEmpty()) {
                 return new HostPort(host, -1, false);
             }
             if (host.indexOf(':') >= 0 && !authority.startsWith("[")) {
                 throw new ConfigException("URL address does not have the form \"host:port\": " + url);
             }
-            return new HostPort(host, portOf(url, after), true);
+            return new HostPort(host, parsePort(url, portSuffix), true);
         }
 
-        private static int portOf(String url, String after) throws ConfigException {
-            String digits = after.substring(1);
-            if (!after.startsWith(":") || !digits.matches("\\d{0,9}")) {
-                throw new ConfigException("parse \"" + url + "\": invalid port \"" + after + "\" after host");
+        private static int parsePort(String url, String portSuffix) throws ConfigException {
+            String digits = portSuffix.substring(1);
+            if (!portSuffix.startsWith(":") || !digits.matches("\\d{0,9}")) {
+                throw new ConfigException("parse \"" + url + "\": invalid port \"" + portSuffix + "\" after host");
             }
             int port = digits.isEmpty() ? 0 : Integer.parseInt(digits);
             if (port > MAX_PORT) {
-                throw new ConfigException("parse \"" + url + "\": invalid port \"" + after + "\" after host");
+                throw new ConfigException("parse \"" + url + "\": invalid port \"" + portSuffix + "\" after host");
             }
             return port;
         }

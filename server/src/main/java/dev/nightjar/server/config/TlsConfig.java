@@ -13,7 +13,7 @@ import java.util.List;
  * @param keyFile the private key (PEM)
  * @param auto whether to generate a self-signed certificate if none is configured
  */
-public record TlsConfig(String certFile, String keyFile, boolean auto, Clients clients, Terms terms) {
+public record TlsConfig(String certFile, String keyFile, boolean auto, Clients clients, Options terms) {
 
     /**
      * Verification of the remote certificate.
@@ -45,10 +45,10 @@ public record TlsConfig(String certFile, String keyFile, boolean auto, Clients c
      * @param cipherSuites TLS 1.2 suites by their IANA names; empty for the defaults
      * @param selfSignedYears validity of generated certificates
      */
-    public record Terms(List<String> protocols, List<String> cipherSuites, int selfSignedYears) {}
+    public record Options(List<String> protocols, List<String> cipherSuites, int selfSignedYears) {}
 
     /** Returns whether a certificate is configured or will be generated. */
-    public boolean isGiven() {
+    public boolean isConfigured() {
         return auto || hasFiles();
     }
 

@@ -21,7 +21,7 @@ final class TlsConfigReader {
     private static final String CHACHA20_ALIAS_SUFFIX = "_WITH_CHACHA20_POLY1305";
 
     /** The suites that etcd accepts. */
-    private static final Set<String> KNOWN = Set.of(
+    private static final Set<String> SUPPORTED_SUITES = Set.of(
             "TLS_AES_128_GCM_SHA256",
             "TLS_AES_256_GCM_SHA384",
             "TLS_CHACHA20_POLY1305_SHA256",
@@ -133,7 +133,7 @@ final class TlsConfigReader {
         return Notice.warning("scheme is http or unix while " + detail, "client-url", url);
     }
 
-    private TlsConfig.Terms options() throws ConfigException {
+    private TlsConfig.Options options() throws ConfigException {
         String minVersion = flags.get(Flags.TLS_MIN_VERSION);
         String maxVersion = flags.get(Flags.TLS_MAX_VERSION);
         int from = minVersion.isEmpty() ? 0 : versionIndex(minVersion);
@@ -154,7 +154,7 @@ final class TlsConfigReader {
             throw new ConfigException(
                     "--self-signed-cert-validity must be at most " + MAX_VALIDITY_YEARS + " (set to " + years + ")");
         }
-        return new TlsConfig.Terms(
+        return new TlsConfig.Options(
                 List.of("TLSv1.2", "TLSv1.3").subList(from, to + 1),
                 suites.isEmpty() ? suites : resolveCipherSuites(suites),
                 (int) years);
@@ -173,7 +173,7 @@ final class TlsConfigReader {
         List<String> suites = new ArrayList<>();
         for (String name : names) {
             String suite = name.endsWith(CHACHA20_ALIAS_SUFFIX) ? name + "_SHA256" : name;
-            if (!KNOWN.contains(suite)) {
+            if (!SUPPORTED_SUITES.contains(suite)) {
                 throw new ConfigException("unexpected TLS cipher suite \"" + name + "\"");
             }
             suites.add(suite);

@@ -96,7 +96,7 @@ class ConfigurationPageTest {
                         flag.name(),
                         flag.type().label().replace("|", " or "),
                         code(flag.defaultText(), "empty"),
-                        code(Environment.settable(flag) ? flag.variable("ETCD_") : "", "–"),
+                        code(EnvironmentVariables.isSettable(flag) ? flag.variable("ETCD_") : "", "–"),
                         code(flag.key(), "–"),
                         flag.help());
     }

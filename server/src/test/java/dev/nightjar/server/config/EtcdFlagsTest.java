@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 /** Compares {@link Flags} with the flags of etcd 3.7. */
 class EtcdFlagsTest {
     /** Columns: name, default, file key. */
-    private static final String ETCDS = """
+    private static final String ETCD_FLAGS = """
             name | default | name
             data-dir |  | data-dir
             wal-dir |  | wal-dir
@@ -130,13 +130,13 @@ class EtcdFlagsTest {
             v2-deprecation | write-only | v2-deprecation
             """;
 
-    private static final List<String> OURS =
+    private static final List<String> NIGHTJAR_FLAGS =
             List.of("max-unread-bytes", "enable-grpc-reflection", "scrub-interval", "max-throttle-delay");
 
     @Test
     void every_etcd_flag_exists_with_the_same_default_and_file_key() throws ConfigException {
-        List<String> names = new ArrayList<>(OURS);
-        for (String line : ETCDS.lines().toList()) {
+        List<String> names = new ArrayList<>(NIGHTJAR_FLAGS);
+        for (String line : ETCD_FLAGS.lines().toList()) {
             String[] parts = line.split("\\|", -1);
             String name = parts[0].strip();
             Flag<?> flag = Objects.requireNonNull(Flags.BY_NAME.get(name), name);

@@ -12,7 +12,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class InitialClusterTest {
-    private static final InitialCluster.HostResolver NO_NAMES = Set::of;
+    private static final InitialCluster.HostResolver IDENTITY_RESOLVER = Set::of;
 
     @Test
     void members_are_sorted_and_may_have_several_urls() throws ConfigException {
@@ -26,7 +26,7 @@ class InitialClusterTest {
     void local_member_must_be_listed() throws ConfigException {
         InitialCluster cluster = InitialCluster.parse("a=http://h:1", "t");
 
-        assertThatThrownBy(() -> cluster.checkMember("x", ServerUrl.parseList("http://h:1"), NO_NAMES))
+        assertThatThrownBy(() -> cluster.checkMember("x", ServerUrl.parseList("http://h:1"), IDENTITY_RESOLVER))
                 .hasMessage("couldn't find local name \"x\" in the initial cluster configuration");
     }
 
@@ -34,7 +34,7 @@ class InitialClusterTest {
     void duplicate_url_is_rejected() throws ConfigException {
         InitialCluster cluster = InitialCluster.parse("a=http://h:1,b=http://h:1", "t");
 
-        assertThatThrownBy(() -> cluster.checkMember("a", ServerUrl.parseList("http://h:1"), NO_NAMES))
+        assertThatThrownBy(() -> cluster.checkMember("a", ServerUrl.parseList("http://h:1"), IDENTITY_RESOLVER))
                 .hasMessage("initial cluster a=http://h:1,b=http://h:1 has duplicate url");
     }
 
@@ -42,13 +42,13 @@ class InitialClusterTest {
     void advertised_urls_must_match_the_listed_urls() throws ConfigException {
         InitialCluster cluster = InitialCluster.parse("a=http://h:1,a=http://h:2", "t");
 
-        assertThatCode(() -> cluster.checkMember("a", ServerUrl.parseList("http://h:2,http://h:1"), NO_NAMES))
+        assertThatCode(() -> cluster.checkMember("a", ServerUrl.parseList("http://h:2,http://h:1"), IDENTITY_RESOLVER))
                 .doesNotThrowAnyException();
-        assertThatThrownBy(() -> cluster.checkMember("a", ServerUrl.parseList("http://h:1"), NO_NAMES))
+        assertThatThrownBy(() -> cluster.checkMember("a", ServerUrl.parseList("http://h:1"), IDENTITY_RESOLVER))
                 .hasMessage("--initial-cluster has a=http://h:2 but missing from"
                         + " --initial-advertise-peer-urls=http://h:1");
-        assertThatThrownBy(() ->
-                        cluster.checkMember("a", ServerUrl.parseList("http://h:1,http://h:2,http://h:3"), NO_NAMES))
+        assertThatThrownBy(() -> cluster.checkMember(
+                        "a", ServerUrl.parseList("http://h:1,http://h:2,http://h:3"), IDENTITY_RESOLVER))
                 .hasMessage("--initial-advertise-peer-urls has http://h:3 but missing from"
                         + " --initial-cluster=a=http://h:1,a=http://h:2");
     }

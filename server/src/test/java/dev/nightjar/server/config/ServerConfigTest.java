@@ -108,11 +108,11 @@ class ServerConfigTest {
         "2, 32, PT2S, 10"
     })
     void zero_token_ttl_and_out_of_range_bcrypt_cost_select_the_defaults(
-            String ttl, String cost, Duration life, int taken) throws ConfigException {
+            String ttl, String cost, Duration expectedTtl, int expectedCost) throws ConfigException {
         assertThat(ServerConfig.of(Map.of("auth-token-ttl", ttl, "bcrypt-cost", cost))
                         .client()
                         .auth())
-                .isEqualTo(new ServerConfig.Auth("simple", life, taken));
+                .isEqualTo(new ServerConfig.Auth("simple", expectedTtl, expectedCost));
     }
 
     @ParameterizedTest

@@ -26,7 +26,7 @@ class SettingsUseTest {
 
     /** What only the log shows; the help of their flags says that they have no effect. */
     private static final Set<String> SHOWN_ONLY = Set.of(
-            "Discovery$Pace.dialTimeout",
+            "Discovery$Timeouts.dialTimeout",
             "ServerConfig$Raft.initialElectionTickAdvance",
             "ServerConfig$Raft.preVote",
             "ServerConfig$Raft.snapshotCatchupEntries",

@@ -17,16 +17,17 @@ import java.util.TreeMap;
  * {@code NIGHTJAR_} takes precedence. Setting a flag both on the command line and in the environment is an error.
  * Unknown variables with these prefixes cause a warning.
  */
-final class Environment {
+final class EnvironmentVariables {
     private static final List<String> PREFIXES = List.of("ETCD_", "NIGHTJAR_");
 
     /** Read by the start script, so it is not reported as unrecognized. */
     private static final String JAVA_OPTS = "NIGHTJAR_JAVA_OPTS";
 
-    private static final String CONFLICT = "conflicting environment variable is shadowed by corresponding command-line"
-            + " flag (either unset environment variable or disable flag))";
+    private static final String CONFLICT_MESSAGE =
+            "conflicting environment variable is shadowed by corresponding command-line"
+                    + " flag (either unset environment variable or disable flag))";
 
-    private Environment() {}
+    private EnvironmentVariables() {}
 
     /**
      * Adds the values from the environment to {@code values}.
@@ -36,34 +37,35 @@ final class Environment {
      */
     static boolean apply(Map<String, String> environment, FlagValues values, List<StartRequest.Notice> notices)
             throws ConfigException {
-        Set<Flag<?>> onCommandLine = values.flags();
-        Map<String, String> ours = new TreeMap<>(environment);
-        ours.keySet()
+        Set<Flag<?>> onCommandLine = values.explicitFlags();
+        Map<String, String> remaining = new TreeMap<>(environment);
+        remaining
+                .keySet()
                 .removeIf(name -> name.equals(JAVA_OPTS) || PREFIXES.stream().noneMatch(name::startsWith));
         for (String prefix : PREFIXES) {
             for (Flag<?> flag : Flags.ALL) {
                 String variable = flag.variable(prefix);
-                String value = ours.getOrDefault(variable, "");
+                String value = remaining.getOrDefault(variable, "");
                 if (value.isEmpty()) {
                     continue;
                 }
-                if (!settable(flag)) {
+                if (!isSettable(flag)) {
                     notices.add(new StartRequest.Notice(
                             LogLevel.WARN,
                             "cannot set special environment variable",
                             Map.of("key", variable, "value", value)));
                 } else if (onCommandLine.contains(flag)) {
                     notices.add(new StartRequest.Notice(
-                            LogLevel.FATAL, CONFLICT, Map.of("environment-variable", variable)));
+                            LogLevel.FATAL, CONFLICT_MESSAGE, Map.of("environment-variable", variable)));
                     return false;
                 } else {
                     set(flag, variable, value, values);
-                    notices.add(used(variable, value));
+                    notices.add(usedNotice(variable, value));
                 }
-                ours.remove(variable);
+                remaining.remove(variable);
             }
         }
-        ours.forEach((variable, value) -> notices.add(StartRequest.Notice.warning(
+        remaining.forEach((variable, value) -> notices.add(StartRequest.Notice.warning(
                 "unrecognized environment variable", "environment-variable", variable + "=" + value)));
         return true;
     }
@@ -72,13 +74,13 @@ final class Environment {
     static String valueOf(Flag<?> flag, Map<String, String> environment) {
         String value = "";
         for (String prefix : PREFIXES) {
-            String given = environment.getOrDefault(flag.variable(prefix), "");
-            value = given.isEmpty() ? value : given;
+            String candidate = environment.getOrDefault(flag.variable(prefix), "");
+            value = candidate.isEmpty() ? value : candidate;
         }
         return value;
     }
 
-    static boolean settable(Flag<?> flag) {
+    static boolean isSettable(Flag<?> flag) {
         return !flag.equals(Flags.VERSION);
     }
 
@@ -90,7 +92,7 @@ final class Environment {
         }
     }
 
-    private static StartRequest.Notice used(String variable, String value) {
+    private static StartRequest.Notice usedNotice(String variable, String value) {
         Map<String, String> fields = new LinkedHashMap<>();
         fields.put("variable-name", variable);
         fields.put("variable-value", value);

@@ -14,10 +14,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-final class TlsFlagsTest {
-    private static final String GOOD_SUITE = "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256";
+final class TlsConfigReaderTest {
+    private static final String HTTP2_SUITE = "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256";
 
-    private static TlsConfig.Terms terms(String... flags) throws ConfigException {
+    private static TlsConfig.Options options(String... flags) throws ConfigException {
         Map<String, String> map = new HashMap<>();
         for (int i = 0; i < flags.length; i += 2) {
             map.put(flags[i], flags[i + 1]);
@@ -28,25 +28,25 @@ final class TlsFlagsTest {
     @Test
     void tls_is_disabled_by_default() throws Exception {
         ServerConfig config = ServerConfig.of(Map.of());
-        assertThat(config.client().tls().isGiven()).isFalse();
-        assertThat(config.peer().tls().isGiven()).isFalse();
+        assertThat(config.client().tls().isConfigured()).isFalse();
+        assertThat(config.peer().tls().isConfigured()).isFalse();
         assertThat(config.client().tls().clients().certificatesDemanded()).isFalse();
         assertThat(config.client().tls().terms())
-                .isEqualTo(new TlsConfig.Terms(List.of("TLSv1.2", "TLSv1.3"), List.of(), 1));
+                .isEqualTo(new TlsConfig.Options(List.of("TLSv1.2", "TLSv1.3"), List.of(), 1));
     }
 
     @Test
     void min_and_max_version_select_the_protocols() throws Exception {
-        assertThat(terms("tls-min-version", "TLS1.3").protocols()).containsExactly("TLSv1.3");
-        assertThat(terms("tls-max-version", "TLS1.2").protocols()).containsExactly("TLSv1.2");
-        assertThat(terms("tls-min-version", "").protocols()).containsExactly("TLSv1.2", "TLSv1.3");
+        assertThat(options("tls-min-version", "TLS1.3").protocols()).containsExactly("TLSv1.3");
+        assertThat(options("tls-max-version", "TLS1.2").protocols()).containsExactly("TLSv1.2");
+        assertThat(options("tls-min-version", "").protocols()).containsExactly("TLSv1.2", "TLSv1.3");
     }
 
     @Test
     void cipher_suites_accept_go_aliases() throws Exception {
-        assertThat(terms("cipher-suites", "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305," + GOOD_SUITE)
+        assertThat(options("cipher-suites", "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305," + HTTP2_SUITE)
                         .cipherSuites())
-                .containsExactly("TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256", GOOD_SUITE);
+                .containsExactly("TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256", HTTP2_SUITE);
     }
 
     @ParameterizedTest
@@ -62,20 +62,20 @@ final class TlsFlagsTest {
                 "self-signed-cert-validity | 293 | --self-signed-cert-validity must be at most 292 (set to 293)"
             })
     void invalid_value_is_rejected(String flag, String value, String message) {
-        assertThatThrownBy(() -> terms(flag, value))
+        assertThatThrownBy(() -> options(flag, value))
                 .isInstanceOf(ConfigException.class)
                 .hasMessage(message);
     }
 
     @Test
     void conflicting_values_are_rejected() {
-        assertThatThrownBy(() -> terms("tls-min-version", "TLS1.3", "tls-max-version", "TLS1.2"))
+        assertThatThrownBy(() -> options("tls-min-version", "TLS1.3", "tls-max-version", "TLS1.2"))
                 .hasMessage("min version (TLS1.3) is greater than max version (TLS1.2)");
-        assertThatThrownBy(() -> terms("tls-min-version", "TLS1.3", "cipher-suites", GOOD_SUITE))
+        assertThatThrownBy(() -> options("tls-min-version", "TLS1.3", "cipher-suites", HTTP2_SUITE))
                 .hasMessage("cipher suites cannot be configured when only TLS1.3 is enabled");
-        assertThatThrownBy(() -> terms("auto-tls", "true", "self-signed-cert-validity", "0"))
+        assertThatThrownBy(() -> options("auto-tls", "true", "self-signed-cert-validity", "0"))
                 .hasMessage("selfSignedCertValidity is invalid,it should be greater than 0");
-        assertThatThrownBy(() -> terms("peer-cert-allowed-cn", "a,b", "peer-cert-allowed-hostname", "c"))
+        assertThatThrownBy(() -> options("peer-cert-allowed-cn", "a,b", "peer-cert-allowed-hostname", "c"))
                 .hasMessage(
                         "AllowedCNs and AllowedHostnames are mutually exclusive (cns=[\"a\" \"b\"], hostnames=[\"c\"])");
     }
