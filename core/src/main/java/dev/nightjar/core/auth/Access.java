@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.auth;
 
-/** What is done to keys. */
+/** The kind of access to keys that a request needs. */
 public enum Access {
     READ,
     WRITE

@@ -9,11 +9,11 @@ import dev.nightjar.api.authpb.User;
 import java.util.List;
 
 /**
- * Users, roles and whether they count, as they are stored.
+ * The persistent auth state, as exported to and restored from a backup.
  *
- * @param enabled whether authentication is on
+ * @param enabled whether authentication is enabled
  * @param revision the auth revision
- * @param users by name
- * @param roles by name
+ * @param users sorted by name
+ * @param roles sorted by name
  */
 public record AuthContent(boolean enabled, long revision, List<User> users, List<Role> roles) {}

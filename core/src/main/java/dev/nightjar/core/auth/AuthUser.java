@@ -12,11 +12,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A user as stored, and the keys that the roles open. These are worked out at the first question after a change of any
- * role, by whichever thread asks; if two do, they find the same.
+ * A stored user and the key ranges that its roles grant.
+ *
+ * <p>Thread-safe. The ranges are computed lazily after any role changes; racing threads compute the same result.
  */
 final class AuthUser {
-    /** Holding this role opens everything. */
+    /** The name of the superuser and of the role that grants everything. */
     static final String ROOT = "root";
 
     private final User stored;
@@ -24,7 +25,7 @@ final class AuthUser {
     private final boolean root;
     private volatile @Nullable Grants grants;
 
-    /** Keys that are open as long as the roles are these. */
+    /** The ranges computed for one version of the role table. */
     private record Grants(NameTable<Role> roles, KeyRanges read, KeyRanges write) {}
 
     AuthUser(User stored) {
@@ -41,7 +42,7 @@ final class AuthUser {
         return stored;
     }
 
-    /** The user's tokens from before this auth revision are revoked. */
+    /** The user's tokens issued before this auth revision are revoked. */
     long minTokenRevision() {
         return minTokenRevision;
     }
@@ -50,7 +51,7 @@ final class AuthUser {
         return root;
     }
 
-    /** The keys that these roles open. */
+    /** Returns the keys that the user can access under the given role table. */
     KeyRanges may(Access access, NameTable<Role> roles) {
         Grants known = grants;
         if (known == null || known.roles != roles) {

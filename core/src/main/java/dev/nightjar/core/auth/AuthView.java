@@ -16,22 +16,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Users, roles and what they may do, as they were after one change. Immutable, any thread; cheap enough for event
+ * An immutable view of users, roles and permissions at one auth revision. Thread-safe, and cheap enough for event
  * loops.
  *
- * <p>A check returns null if the caller may go on. While authentication is off, everybody may do everything. The errors
- * and their order are etcd's, since clients log in again after some of them:
+ * <p>Each {@code check} method returns null if the request is allowed, or the error for the client. While
+ * authentication is disabled, every request is allowed. The errors and their precedence match etcd's, because clients
+ * authenticate again after some of them:
  *
  * <pre>
- *   keys    anonymous, credentials older than the last change, no such user, not granted
- *   root    anonymous, no such user, not granted
- *   user    anonymous
+ *   checkKeys    anonymous, stale auth revision, unknown user, not granted
+ *   checkRoot    anonymous, unknown user, not granted
+ *   checkUser    anonymous
  * </pre>
  */
 public final class AuthView {
     private static final Logger LOG = LoggerFactory.getLogger(AuthView.class);
 
-    /** Before the first change. */
+    /** The state of a new store. */
     static final AuthView FRESH = new AuthView(false, 1, 0, NameTable.empty(), NameTable.empty());
 
     private final boolean enabled;
@@ -48,37 +49,40 @@ public final class AuthView {
         this.roles = roles;
     }
 
-    /** Whether anything is checked. */
+    /** Returns whether authentication is enabled. */
     public boolean enabled() {
         return enabled;
     }
 
-    /** Whether user {@code root} exists. If it does, a member that is behind may not know yet that auth is on. */
+    /**
+     * Returns whether the user {@code root} exists. If so, authentication may be enabled in entries that a lagging
+     * member has not applied yet.
+     */
     public boolean hasRootUser() {
         return users.get(AuthUser.ROOT) != null;
     }
 
-    /** Counts the changes, from 1; not the revision of keys. */
+    /** Returns the auth revision, which starts at 1 and is independent of the key-value revision. */
     public long revision() {
         return revision;
     }
 
-    /** A user with credentials that are good now. */
+    /** Returns a caller with credentials at the current auth revision. */
     public Caller caller(String user) {
         return new Caller(user, revision);
     }
 
-    /** The caller of what the server does by itself, such as revoking leases that have run out. */
+    /** Returns the caller for the server's own requests, such as revoking expired leases. */
     public Caller server() {
         return caller(AuthUser.ROOT);
     }
 
-    /** May the caller do this to a key, or to each key of a range? Key and end are taken as the API has them. */
+    /** Checks access to a key or to every key in a range. {@code rangeEnd} follows the conventions of the etcd API. */
     public @Nullable ApiError checkKeys(Caller caller, Access access, byte[] key, byte[] rangeEnd) {
         return checkKeys(caller, access, granted -> granted.cover(key, rangeEnd));
     }
 
-    /** May the caller do this to each of some keys, in the order of their bytes? There may be a million. */
+    /** Checks access to every key of a possibly very large set, sorted in unsigned byte order. */
     @Nullable
     ApiError checkKeys(Caller caller, Access access, NavigableSet<byte[]> keys) {
         return checkKeys(caller, access, granted -> granted.cover(keys));
@@ -108,7 +112,7 @@ public final class AuthView {
                 : ApiError.PERMISSION_DENIED;
     }
 
-    /** Does the caller hold role {@code root}? */
+    /** Checks that the caller has the role {@code root}. */
     public @Nullable ApiError checkRoot(Caller caller) {
         if (!enabled) {
             return null;
@@ -123,7 +127,7 @@ public final class AuthView {
         return user.isRoot() ? null : ApiError.PERMISSION_DENIED;
     }
 
-    /** Did the caller log in at all? */
+    /** Checks that the caller is authenticated. */
     public @Nullable ApiError checkUser(Caller caller) {
         return enabled && caller.user().isEmpty() ? ApiError.USER_EMPTY : null;
     }
@@ -143,14 +147,17 @@ public final class AuthView {
                 : null;
     }
 
-    /** Asked after a read that did not go through the log: was the caller checked against what holds now? */
+    /**
+     * Checks, after a read that bypassed the Raft log, that the auth state has not changed since the caller was
+     * authorized.
+     */
     public @Nullable ApiError checkStillCurrent(Caller caller) {
         return enabled && caller.authRevision() != 0 && caller.authRevision() != revision
                 ? ApiError.AUTH_OLD_REVISION
                 : null;
     }
 
-    /** Can a user whose password was right log in, now that the log has come to it? */
+    /** Checks at apply time that a user whose password has been verified can still log in. */
     public @Nullable ApiError checkLogin(String user) {
         if (!enabled) {
             return ApiError.AUTH_NOT_ENABLED;
@@ -158,7 +165,7 @@ public final class AuthView {
         return passwordHash(user) == null || isWithoutPassword(user) ? ApiError.AUTH_FAILED : null;
     }
 
-    /** May the caller see this user, and is there one? If so, {@link #rolesOf} has the answer. */
+    /** Checks that the user exists and that the caller is allowed to see its {@linkplain #rolesOf roles}. */
     public @Nullable ApiError checkUserGet(Caller caller, String user) {
         ApiError error = caller.user().equals(user) ? null : checkRoot(caller);
         if (error != null) {
@@ -167,7 +174,9 @@ public final class AuthView {
         return users.get(user) == null ? ApiError.USER_NOT_FOUND : null;
     }
 
-    /** May the caller see this role, and is there one? If so, {@link #permissionsOf} has the answer. */
+    /**
+     * Checks that the role exists and that the caller is allowed to see its {@linkplain #permissionsOf permissions}.
+     */
     public @Nullable ApiError checkRoleGet(Caller caller, String role) {
         ApiError error = rolesOf(caller.user()).contains(role) ? null : checkRoot(caller);
         if (error != null) {
@@ -176,23 +185,25 @@ public final class AuthView {
         return roles.get(role) == null ? ApiError.ROLE_NOT_FOUND : null;
     }
 
-    /** Names of all users, in the order of their bytes. */
+    /** Returns all user names in UTF-8 byte order. */
     public List<String> users() {
         return users.names();
     }
 
-    /** Names of all roles, in the order of their bytes. */
+    /** Returns all role names in UTF-8 byte order. */
     public List<String> roles() {
         return roles.names();
     }
 
-    /** Names of the user's roles, none if there is no such user. */
+    /** Returns the names of a user's roles; empty if the user does not exist. */
     public List<String> rolesOf(String user) {
         AuthUser found = users.get(user);
         return found == null ? List.of() : found.stored().getRolesList();
     }
 
-    /** What the role is granted, none if there is no such role. Role {@code root} always shows the same. */
+    /**
+     * Returns a role's permissions; empty if the role does not exist. The role {@code root} always reports full access.
+     */
     public List<Permission> permissionsOf(String role) {
         Role found = roles.get(role);
         if (found == null) {
@@ -206,19 +217,19 @@ public final class AuthView {
                 : found.getKeyPermissionList();
     }
 
-    /** Everything, to be kept elsewhere. */
+    /** Returns the complete state, for a backup. */
     public AuthContent content() {
         return new AuthContent(
                 enabled, revision, users.values().stream().map(AuthUser::stored).toList(), roles.values());
     }
 
-    /** Bcrypt hash of the user's password: empty if nobody can log in with one, null if there is no such user. */
+    /** Returns the bcrypt hash of a user's password: empty if the user has none, null if the user does not exist. */
     public byte @Nullable [] passwordHash(String user) {
         AuthUser found = users.get(user);
         return found == null ? null : found.stored().getPassword().toByteArray();
     }
 
-    /** Whether the user was made to have no password, for certificates. */
+    /** Returns whether the user was created with {@code no_password} and can authenticate only by certificate. */
     public boolean isWithoutPassword(String user) {
         AuthUser found = users.get(user);
         return found != null && found.stored().getOptions().getNoPassword();

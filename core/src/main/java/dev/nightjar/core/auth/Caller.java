@@ -5,12 +5,12 @@
 package dev.nightjar.core.auth;
 
 /**
- * Whose request it is. An immutable value; goes into the log with what is checked when it is applied.
+ * The identity behind a request. Stored in the Raft log with requests that are authorized at apply time.
  *
- * @param user name, empty if the request came without credentials
- * @param authRevision revision of the auth state that the credentials are good for, 0 without credentials
+ * @param user the user name; empty if the request has no credentials
+ * @param authRevision the auth revision for which the credentials are valid; 0 without credentials
  */
 public record Caller(String user, long authRevision) {
-    /** No credentials. */
+    /** A caller without credentials. */
     public static final Caller ANONYMOUS = new Caller("", 0);
 }

@@ -14,23 +14,23 @@ import java.util.NavigableSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keys that somebody may read or write: the union of what was granted, as intervals that neither touch nor overlap,
- * ascending. Immutable. A question costs one binary search.
+ * An immutable union of granted key ranges, stored as sorted intervals that neither overlap nor touch. A lookup is one
+ * binary search.
  *
  * <pre>
  *   granted   a     [b, f)   [d, k)   [k, m)   z…
- *   kept      [a, a\0)   [b, m)   [z, end of all keys)
+ *   stored    [a, a\0)   [b, m)   [z, unbounded)
  * </pre>
  */
 final class KeyRanges {
-    /** As the end of a range: there is none. */
+    /** The range end that means "no upper bound". */
     private static final byte[] OPEN = {0};
 
     private static final byte[] FIRST_KEY = {0};
     private static final byte[] BEFORE_ALL = {};
 
     private final byte[][] starts;
-    /** The first key behind each interval, null if there is none. */
+    /** The exclusive end of each interval; null if unbounded. */
     private final byte[] @Nullable [] ends;
 
     private record Interval(byte[] start, byte @Nullable [] end) {}
@@ -59,7 +59,7 @@ final class KeyRanges {
         return new KeyRanges(merged);
     }
 
-    /** Whether a role may have it. */
+    /** Returns whether the range can be granted. */
     static boolean isValid(ByteString key, ByteString rangeEnd) {
         byte[] end = rangeEnd.toByteArray();
         return !key.isEmpty()
@@ -67,10 +67,10 @@ final class KeyRanges {
     }
 
     /**
-     * Whether it holds all keys of a range.
+     * Returns whether every key of a range is covered.
      *
-     * @param key the first one; empty, as watches may have it, stands for the first there can be
-     * @param rangeEnd as the API has it: empty for one key, one zero byte for all from the key on
+     * @param key the first key; empty, which watches allow, means the smallest possible key
+     * @param rangeEnd empty for a single key, a single zero byte for no upper bound
      */
     boolean cover(byte[] key, byte[] rangeEnd) {
         byte[] first = key.length == 0 ? FIRST_KEY : key;
@@ -79,7 +79,10 @@ final class KeyRanges {
                 && (rangeEnd.length == 0 || reaches(ends[index], Arrays.equals(rangeEnd, OPEN) ? null : rangeEnd));
     }
 
-    /** Whether it holds all of some keys. Costs a search for each interval that they lie in, however many they are. */
+    /**
+     * Returns whether every key of a set is covered. Costs one search per interval touched, regardless of the size of
+     * the set.
+     */
     boolean cover(NavigableSet<byte[]> keys) {
         byte[] key = keys.ceiling(BEFORE_ALL);
         while (key != null) {
@@ -93,7 +96,7 @@ final class KeyRanges {
         return true;
     }
 
-    /** The interval that holds a key, -1 if none does. */
+    /** Returns the index of the interval that contains the key, or -1. */
     private int find(byte[] key) {
         int found = Arrays.binarySearch(starts, key, Arrays::compareUnsigned);
         int index = found >= 0 ? found : -found - 2;
@@ -101,7 +104,7 @@ final class KeyRanges {
         return end == null || Arrays.compareUnsigned(key, end) < 0 ? index : -1;
     }
 
-    /** Whether an interval with the first end goes at least as far as one with the second. */
+    /** Returns whether {@code end >= other}, where null is unbounded. */
     private static boolean reaches(byte @Nullable [] end, byte @Nullable [] other) {
         return end == null || (other != null && Arrays.compareUnsigned(end, other) >= 0);
     }

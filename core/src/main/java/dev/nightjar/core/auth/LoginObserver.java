@@ -4,17 +4,19 @@
  */
 package dev.nightjar.core.auth;
 
-/** Whoever keeps the tokens of users. Told by the apply thread, on each member, in the order of the log. */
+/**
+ * Receives the auth changes that create or invalidate tokens. Called on every member by the apply thread, in log order.
+ */
 public interface LoginObserver {
-    /** Nobody keeps any. */
+    /** Ignores all events. */
     LoginObserver NONE = new LoginObserver() {};
 
-    /** The password was right, and the user may go on with this token. */
+    /** Called when a user has authenticated and was issued this token. */
     default void loggedIn(String user, String token) {}
 
-    /** The user or the password is gone. */
+    /** Called when a user was deleted or got a new password. */
     default void loggedOut(String user) {}
 
-    /** Authentication was switched off. */
+    /** Called when authentication was disabled, or the auth state was replaced by a Raft snapshot. */
     default void allLoggedOut() {}
 }

@@ -10,8 +10,8 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Users or roles by name, in the order of the names' UTF-8 bytes. Immutable: a change makes a new table, which costs a
- * copy of two arrays of references, a few microseconds with ten thousand names.
+ * An immutable map from names to users or roles, sorted in UTF-8 byte order. An update copies two arrays of references,
+ * which takes a few microseconds for ten thousand names.
  */
 final class NameTable<T> {
     private static final NameTable<?> EMPTY = new NameTable<>(new String[0], new Object[0]);
@@ -24,12 +24,12 @@ final class NameTable<T> {
         this.values = values;
     }
 
-    @SuppressWarnings("unchecked") // holds nothing of any type
+    @SuppressWarnings("unchecked") // the empty table has no values
     static <T> NameTable<T> empty() {
         return (NameTable<T>) EMPTY;
     }
 
-    /** A table of names that ascend. */
+    /** Creates a table from names that are already sorted. */
     static <T> NameTable<T> ofSorted(List<String> names, List<T> values) {
         return new NameTable<>(names.toArray(String[]::new), values.toArray());
     }
@@ -38,20 +38,20 @@ final class NameTable<T> {
         return List.of(names);
     }
 
-    /** In the order of the names. */
-    @SuppressWarnings("unchecked") // all that fill it take values of the type
+    /** Returns the values in name order. */
+    @SuppressWarnings("unchecked") // the array only holds values of type T
     List<T> values() {
         return (List<T>) List.of(values);
     }
 
-    @SuppressWarnings("unchecked") // all that fill it take values of the type
+    @SuppressWarnings("unchecked") // the array only holds values of type T
     @Nullable
     T get(String name) {
         int index = Arrays.binarySearch(names, name, NameTable::compare);
         return index < 0 ? null : (T) values[index];
     }
 
-    /** With this value in place of an earlier one of the name. */
+    /** Returns a copy with the entry added or replaced. */
     NameTable<T> with(String name, T value) {
         int index = Arrays.binarySearch(names, name, NameTable::compare);
         if (index >= 0) {
@@ -69,7 +69,7 @@ final class NameTable<T> {
         return new NameTable<>(moreNames, moreValues);
     }
 
-    /** Without a name that it has. */
+    /** Returns a copy without the entry, which must exist. */
     NameTable<T> without(String name) {
         int place = Arrays.binarySearch(names, name, NameTable::compare);
         String[] fewerNames = Arrays.copyOf(names, names.length - 1);
@@ -79,15 +79,15 @@ final class NameTable<T> {
         return new NameTable<>(fewerNames, fewerValues);
     }
 
-    /** With each value changed, or left as it is. */
-    @SuppressWarnings("unchecked") // all that fill it take values of the type
+    /** Returns a copy with the function applied to each value. */
+    @SuppressWarnings("unchecked") // the array only holds values of type T
     NameTable<T> map(UnaryOperator<T> change) {
         Object[] changed = new Object[values.length];
         Arrays.setAll(changed, i -> change.apply((T) values[i]));
         return new NameTable<>(names, changed);
     }
 
-    /** As the names' bytes compare: characters that take two places of a string come behind all others. */
+    /** Compares in UTF-8 byte order, in which surrogate pairs sort after all other characters. */
     static int compare(String one, String other) {
         int common = Math.min(one.length(), other.length());
         for (int i = 0; i < common; i++) {

@@ -20,25 +20,26 @@ import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What requests need, all of it, whichever way they go: null if the caller has it. Pure functions of the three that
- * they are asked with; any thread that may call {@code leaseKeys}. While authentication is off, none looks at the
- * request.
+ * Authorizes key-value and lease requests for one caller. Each method returns null if the request is allowed, or the
+ * error for the client. While authentication is disabled, requests are not inspected. Thread-safe if {@code leaseKeys}
+ * is.
  *
- * @param leaseKeys the keys attached to a lease, none if there is no such lease
+ * @param leaseKeys returns the keys attached to a lease; empty if the lease does not exist
  */
 public record RequestPermissions(AuthView view, Caller caller, LongFunction<NavigableSet<byte[]>> leaseKeys) {
     private static final byte[] NO_END = {};
 
-    /** A range, also one that is streamed. */
+    /** Authorizes a range request, unary or streaming. */
     public @Nullable ApiError check(RangeRequest request) {
         return checkRange(Access.READ, request.getKey(), request.getRangeEnd());
     }
 
     /**
-     * A put. Who attaches a key to a lease must be able to write all that are attached: they go together.
+     * Authorizes a put. Attaching a key to a lease requires write access to all keys of that lease, because they expire
+     * together.
      *
-     * @param lease the lease that the request names, 0 for none
-     * @param previous whether it asks for the previous value
+     * @param lease the lease ID in the request; 0 for none
+     * @param previous whether the request asks for the previous value
      */
     public @Nullable ApiError checkPut(byte[] key, long lease, boolean previous) {
         if (!view.enabled()) {
@@ -51,7 +52,7 @@ public record RequestPermissions(AuthView view, Caller caller, LongFunction<Navi
         return error == null && previous ? view.checkKeys(caller, Access.READ, key, NO_END) : error;
     }
 
-    /** A deletion. */
+    /** Authorizes a delete. */
     public @Nullable ApiError check(DeleteRangeRequest request) {
         ApiError error = checkRange(Access.WRITE, request.getKey(), request.getRangeEnd());
         return error == null && request.getPrevKv()
@@ -59,12 +60,14 @@ public record RequestPermissions(AuthView view, Caller caller, LongFunction<Navi
                 : error;
     }
 
-    /** A transaction: its compares and both branches, as the outcome of a compare tells of the keys as well. */
+    /**
+     * Authorizes a transaction: both branches, and the compares, whose outcome reveals information about their keys.
+     */
     public @Nullable ApiError check(TxnRequest request) {
         return view.enabled() ? check(request, new HashSet<>()) : null;
     }
 
-    /** @param checkedLeases a lease can have many keys, so each is checked only once */
+    /** A lease can have many keys, so {@code checkedLeases} ensures that each is checked only once. */
     private @Nullable ApiError check(TxnRequest request, Set<Long> checkedLeases) {
         for (Compare compare : request.getCompareList()) {
             ApiError error = checkRange(Access.READ, compare.getKey(), compare.getRangeEnd());
@@ -97,14 +100,14 @@ public record RequestPermissions(AuthView view, Caller caller, LongFunction<Navi
     }
 
     /**
-     * A lease as a whole: WRITE to revoke it or to keep it alive, READ to be told its keys. Role {@code root} may, also
-     * with credentials from before the latest change; a caller without credentials may not, also if it has no keys.
+     * Authorizes a lease operation: WRITE to revoke or renew it, READ to list its keys. The role {@code root} is always
+     * allowed, even with a stale auth revision. An anonymous caller is always rejected, even if the lease has no keys.
      */
     public @Nullable ApiError checkLease(Access access, long lease) {
         return view.checkRoot(caller) == null ? null : checkAttached(access, leaseKeys.apply(lease));
     }
 
-    /** The same for a lease that has these keys, in the order of their bytes. */
+    /** Authorizes an operation on a lease with the given keys, sorted in unsigned byte order. */
     public @Nullable ApiError checkLease(Access access, NavigableSet<byte[]> keys) {
         return view.checkRoot(caller) == null ? null : checkAttached(access, keys);
     }

@@ -3,10 +3,10 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * Who may do what. Purpose: users, roles and the keys that they open, and the checks of a request against them. The
- * apply thread writes, anyone asks an immutable view. May depend on {@code core.mvcc}, the errors of {@code core} and
- * the messages of the API; passwords come here as hashes only. Start reading at
- * {@link dev.nightjar.core.auth.AuthView}.
+ * Authorization: users, roles and key permissions. The apply thread changes them through
+ * {@link dev.nightjar.core.auth.AuthRegistry}; any thread checks requests against an immutable
+ * {@link dev.nightjar.core.auth.AuthView}, which is the class to read first. This package sees passwords only as
+ * hashes.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.core.auth;

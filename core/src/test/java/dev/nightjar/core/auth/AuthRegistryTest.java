@@ -50,12 +50,12 @@ class AuthRegistryTest {
     }
 
     @Test
-    void needs_root_with_its_role_to_be_enabled() {
+    void enable_requires_the_root_user_with_the_root_role() {
         assertThat(auth.enable()).isEqualTo(ApiError.ROOT_USER_NOT_EXIST);
         addUser(auth, "root");
         assertThat(auth.enable()).isEqualTo(ApiError.ROOT_ROLE_NOT_EXIST);
         assertThat(auth.grantRole("root", "root"))
-                .as("no role needs to be stored")
+                .as("the root role need not exist")
                 .isNull();
         assertThat(auth.view().enabled()).isFalse();
         assertThat(auth.enable()).isNull();
@@ -64,7 +64,7 @@ class AuthRegistryTest {
     }
 
     @Test
-    void each_change_and_nothing_else_raises_the_revision() {
+    void only_effective_changes_increment_the_revision() {
         assertThat(auth.view().revision()).isEqualTo(1);
         changes(1, addUser(auth, "root"));
         changes(1, auth.grantRole("root", "root"));
@@ -96,7 +96,7 @@ class AuthRegistryTest {
     }
 
     @Test
-    void what_cannot_be_changed_is_refused_in_etcds_order() {
+    void invalid_changes_are_rejected_with_etcds_error_precedence() {
         addUser(auth, "u");
         auth.addRole("r");
         long revision = auth.view().revision();
@@ -126,7 +126,7 @@ class AuthRegistryTest {
     }
 
     @Test
-    void root_cannot_lose_its_role_while_authentication_is_on() {
+    void root_cannot_lose_its_role_while_auth_is_enabled() {
         AuthSteps.enable(auth);
         auth.addRole("root");
         assertThat(auth.deleteUser("root")).isEqualTo(ApiError.INVALID_AUTH_MANAGEMENT);
@@ -139,7 +139,7 @@ class AuthRegistryTest {
     }
 
     @Test
-    void names_come_in_the_order_of_their_bytes() {
+    void names_are_sorted_in_utf8_byte_order() {
         List<String> ordered = List.of("B", "a", "ab", "é", "\uffee", "\ud83d\ude00");
         for (String name : ordered.reversed()) {
             addUser(auth, name);
@@ -152,7 +152,7 @@ class AuthRegistryTest {
     }
 
     @Test
-    void a_deleted_role_is_taken_from_all_who_have_it() {
+    void deleted_role_is_revoked_from_all_users() {
         auth.addRole("r");
         auth.addRole("s");
         for (String user : List.of("u", "v", "w")) {
@@ -168,7 +168,7 @@ class AuthRegistryTest {
     }
 
     @Test
-    void a_grant_of_the_same_range_replaces_the_one_before() {
+    void grant_of_the_same_range_replaces_the_previous_one() {
         auth.addRole("r");
         grant(auth, "r", WRITE, "b");
         grant(auth, "r", READWRITE, "a..c");
@@ -182,7 +182,7 @@ class AuthRegistryTest {
     }
 
     @Test
-    void role_root_shows_one_permission_whatever_it_was_granted() {
+    void root_role_always_reports_full_access() {
         auth.addRole("root");
         grant(auth, "root", READ, "a");
         assertThat(auth.view().permissionsOf("root"))
@@ -191,7 +191,7 @@ class AuthRegistryTest {
     }
 
     @Test
-    void passwords_are_kept_as_they_come_but_for_users_without_one() {
+    void password_hashes_are_stored_except_for_no_password_users() {
         addUser(auth, "u");
         addUserWithoutPassword(auth, "n");
         assertThat(auth.view().passwordHash("u")).asString().isEqualTo("hash of u");
@@ -206,7 +206,7 @@ class AuthRegistryTest {
     }
 
     @Test
-    void who_keeps_tokens_is_told_which_are_good() {
+    void listener_is_notified_of_logins_and_invalidations() {
         addUser(auth, "u");
         addUserWithoutPassword(auth, "n");
         assertThat(auth.logIn("u", "t0")).isEqualTo(ApiError.AUTH_NOT_ENABLED);
@@ -226,7 +226,7 @@ class AuthRegistryTest {
     }
 
     @Test
-    void the_state_survives_a_restart() throws IOException {
+    void state_survives_a_restart() throws IOException {
         AuthSteps.addHolder(auth, "u", READ, "a..c");
         AuthSteps.addHolder(auth, "gone", READ, "a..c");
         addUserWithoutPassword(auth, "n");
@@ -239,7 +239,7 @@ class AuthRegistryTest {
         store.close();
 
         store = MvccStore.open(records);
-        AuthView after = new AuthRegistry(store).view();
+        AuthView after = new AuthRegistry(store, LoginObserver.NONE).view();
         assertThat(after.enabled()).isTrue();
         assertThat(after.revision()).isEqualTo(before.revision());
         assertThat(after.users()).containsExactly("n", "root", "u");
@@ -251,7 +251,7 @@ class AuthRegistryTest {
     }
 
     @Test
-    void a_view_stays_as_it_was() {
+    void view_is_immutable() {
         addUser(auth, "u");
         AuthView before = auth.view();
         auth.deleteUser("u");
@@ -260,8 +260,8 @@ class AuthRegistryTest {
     }
 
     @Test
-    void tokens_end_with_users_that_a_snapshot_has_changed() {
-        AuthRegistry other = new AuthRegistry(store);
+    void reload_invalidates_tokens_only_if_the_auth_state_changed() {
+        AuthRegistry other = new AuthRegistry(store, LoginObserver.NONE);
         addUser(other, "u");
         auth.reload();
         assertThat(auth.view().users()).containsExactly("u");
@@ -306,7 +306,6 @@ class AuthRegistryTest {
         assertThat(auth.view().checkNotRevoked(new Caller("root", 8))).isEqualTo(ApiError.AUTH_OLD_REVISION);
     }
 
-    /** Writes down what it is told. */
     private static final class Told implements LoginObserver {
         private final List<String> events = new ArrayList<>();
 

@@ -18,7 +18,7 @@ import java.util.Base64;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Short words for changes of users and roles, and ranges as text:
+ * Shorthands for auth changes in tests. Ranges are written as text:
  *
  * <pre>
  *   a       one key            a..c    from a up to, not including c
@@ -65,7 +65,7 @@ final class AuthSteps {
                 .build());
     }
 
-    /** A user with a role of the same name that has these grants. */
+    /** Adds a user and a role of the same name with the given permissions. */
     static void addHolder(AuthRegistry auth, String name, Permission.Type type, String... ranges) {
         addUser(auth, name);
         auth.addRole(name);
@@ -75,12 +75,12 @@ final class AuthSteps {
         }
     }
 
-    /** User {@code root} with its role, and authentication switched on. */
+    /** Adds the user {@code root} with its role and enables authentication. */
     static void enable(AuthRegistry auth) {
         addUser(auth, "root");
         auth.grantRole("root", "root");
         if (auth.enable() != null) {
-            throw new AssertionError("it can be enabled");
+            throw new AssertionError("failed to enable authentication");
         }
     }
 

@@ -31,7 +31,7 @@ class AuthViewTest {
 
     @BeforeEach
     void enabled() throws IOException {
-        auth = new AuthRegistry(MvccStore.open(new MemoryRecordStore()));
+        auth = new AuthRegistry(MvccStore.open(new MemoryRecordStore()), LoginObserver.NONE);
         AuthSteps.addHolder(auth, "u", READ, "a", "c..e", "e..g", "f..k", "x..");
         auth.addRole("second");
         grant(auth, "second", WRITE, "d");
@@ -69,14 +69,14 @@ class AuthViewTest {
         "WRITE, k..m, true",
         "WRITE, x, false"
     })
-    void a_user_may_what_the_roles_cover_together(Access access, String range, boolean allowed) {
+    void user_can_access_the_union_of_its_roles_ranges(Access access, String range, boolean allowed) {
         assertThat(check(auth.view().caller("u"), access, range))
                 .isEqualTo(allowed ? null : ApiError.PERMISSION_DENIED);
         assertThat(check(auth.view().server(), access, range)).isNull();
     }
 
     @Test
-    void an_empty_key_is_the_first_there_can_be() {
+    void empty_key_is_treated_as_the_smallest_key() {
         AuthSteps.addHolder(auth, "all", READ, "..");
         Caller all = auth.view().caller("all");
         assertThat(auth.view().checkKeys(all, Access.READ, new byte[0], new byte[1]))
@@ -88,7 +88,7 @@ class AuthViewTest {
     }
 
     @Test
-    void keys_are_refused_in_etcds_order() {
+    void key_checks_follow_etcds_error_precedence() {
         long revision = auth.view().revision();
         assertThat(check(Caller.ANONYMOUS, Access.READ, "a")).isEqualTo(ApiError.USER_EMPTY);
         assertThat(check(new Caller("root", revision - 1), Access.READ, "a")).isEqualTo(ApiError.AUTH_OLD_REVISION);
@@ -98,7 +98,7 @@ class AuthViewTest {
     }
 
     @Test
-    void what_needs_root_does_not_look_at_the_age_of_credentials() {
+    void root_check_ignores_the_auth_revision() {
         AuthView view = auth.view();
         assertThat(view.checkRoot(Caller.ANONYMOUS)).isEqualTo(ApiError.USER_EMPTY);
         assertThat(view.checkRoot(view.caller("nobody"))).isEqualTo(ApiError.USER_NOT_FOUND);
@@ -107,23 +107,23 @@ class AuthViewTest {
     }
 
     @Test
-    void what_any_user_may_looks_at_nothing_but_the_name() {
+    void user_check_requires_only_a_name() {
         assertThat(auth.view().checkUser(Caller.ANONYMOUS)).isEqualTo(ApiError.USER_EMPTY);
         assertThat(auth.view().checkUser(new Caller("nobody", 1))).isNull();
     }
 
     @Test
-    void a_read_that_a_change_overtook_is_refused() {
+    void read_is_rejected_if_the_auth_state_changed_meanwhile() {
         AuthView view = auth.view();
         assertThat(view.checkStillCurrent(view.caller("u"))).isNull();
         assertThat(view.checkStillCurrent(new Caller("u", view.revision() - 1))).isEqualTo(ApiError.AUTH_OLD_REVISION);
         assertThat(view.checkStillCurrent(Caller.ANONYMOUS))
-                .as("began before authentication was switched on")
+                .as("read started before authentication was enabled")
                 .isNull();
     }
 
     @Test
-    void users_see_themselves_and_their_roles() {
+    void users_can_see_themselves_and_their_roles() {
         AuthView view = auth.view();
         Caller user = view.caller("u");
         assertThat(view.checkUserGet(user, "u")).isNull();
@@ -140,7 +140,7 @@ class AuthViewTest {
     }
 
     @Test
-    void everybody_may_everything_while_authentication_is_off() {
+    void everything_is_allowed_while_auth_is_disabled() {
         auth.disable();
         AuthView view = auth.view();
         assertThat(check(Caller.ANONYMOUS, Access.WRITE, "..")).isNull();
@@ -153,7 +153,7 @@ class AuthViewTest {
     }
 
     @Test
-    void a_change_of_a_role_counts_at_once() {
+    void role_change_takes_effect_immediately() {
         assertThat(check(auth.view().caller("u"), Access.READ, "a")).isNull();
         AuthSteps.revoke(auth, "u", "a");
         assertThat(check(auth.view().caller("u"), Access.READ, "a")).isEqualTo(ApiError.PERMISSION_DENIED);
@@ -164,7 +164,7 @@ class AuthViewTest {
     }
 
     @Test
-    void old_credentials_and_unknown_users_are_told_to_the_log_too() {
+    void stale_revisions_and_unknown_users_are_logged() {
         Logger logger = (Logger) LoggerFactory.getLogger(AuthView.class);
         ListAppender<ILoggingEvent> log = new ListAppender<>();
         log.start();

@@ -18,9 +18,10 @@ import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
 /**
- * Random grants and questions against the plain meaning: a range is covered if each key in it is in some grant. Bounds
- * have up to two bytes, 0 or 1. A gap between grants begins at a bound or right behind a single key, so it has a key of
- * up to three bytes: it is enough to look at these.
+ * Compares random grants and queries with a naive model: a range is covered if each of its keys is in some grant.
+ *
+ * <p>Bounds have up to two bytes, each 0 or 1. A gap between grants starts at a bound or right after a single key, so
+ * it contains a key of up to three bytes, and checking those keys is exhaustive.
  */
 class KeyRangesTest {
     private static final List<byte[]> BOUNDS = keys(2);
@@ -30,7 +31,7 @@ class KeyRangesTest {
     private final Random random = new Random(seed);
 
     @Test
-    void cover_what_the_grants_hold_together() {
+    void coverage_matches_the_union_of_the_grants() {
         int covered = 0;
         for (int round = 0; round < 20_000; round++) {
             List<Permission> grants = new ArrayList<>();
@@ -59,7 +60,7 @@ class KeyRangesTest {
                 covered += expected ? 1 : 0;
             }
         }
-        assertThat(covered).as("questions answered with yes").isGreaterThan(1000);
+        assertThat(covered).as("covered queries").isGreaterThan(1000);
     }
 
     private Permission range() {
@@ -84,7 +85,7 @@ class KeyRangesTest {
         return Arrays.compareUnsigned(from, key) <= 0 && (open || Arrays.compareUnsigned(key, end) < 0);
     }
 
-    /** All keys of one byte up to a length, of the bytes 0 and 1. */
+    /** Returns all non-empty keys of the bytes 0 and 1, up to the given length. */
     private static List<byte[]> keys(int longest) {
         List<byte[]> keys = new ArrayList<>(List.of(new byte[] {0}, new byte[] {1}));
         for (int i = 0; keys.get(i).length < longest; i++) {

@@ -34,13 +34,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** User {@code u} may read r…, write w…, and do both to b…. Lease 1 has a key in b, lease 2 one in b and one in r. */
+/** User {@code u} can read r…, write w…, and read and write b…. Lease 1 has the key b; lease 2 has b and r. */
 class RequestPermissionsTest {
     private AuthRegistry auth;
 
     @BeforeEach
     void enabled() throws IOException {
-        auth = new AuthRegistry(MvccStore.open(new MemoryRecordStore()));
+        auth = new AuthRegistry(MvccStore.open(new MemoryRecordStore()), LoginObserver.NONE);
         AuthSteps.addHolder(auth, "u", READ, "r..s");
         grant(auth, "u", WRITE, "w..x");
         grant(auth, "u", READWRITE, "b..c");
@@ -85,7 +85,7 @@ class RequestPermissionsTest {
 
     @ParameterizedTest
     @MethodSource("operations")
-    void an_operation_needs_the_same_alone_and_anywhere_in_a_transaction(RequestOp operation, boolean allowed) {
+    void operation_needs_the_same_permissions_alone_and_in_a_transaction(RequestOp operation, boolean allowed) {
         ApiError expected = allowed ? null : ApiError.PERMISSION_DENIED;
         TxnRequest then = TxnRequest.newBuilder().addSuccess(operation).build();
         TxnRequest otherwise = TxnRequest.newBuilder()
@@ -115,7 +115,7 @@ class RequestPermissionsTest {
     }
 
     @Test
-    void a_compare_needs_to_read_even_if_nothing_else_is_in_the_transaction() {
+    void compare_requires_read_permission() {
         RequestPermissions user = of(auth.view().caller("u"));
         assertThat(user.check(compare("r", ""))).isNull();
         assertThat(user.check(compare("w", ""))).isEqualTo(ApiError.PERMISSION_DENIED);
@@ -127,7 +127,7 @@ class RequestPermissionsTest {
     }
 
     @Test
-    void a_lease_needs_all_its_keys_but_for_root() {
+    void lease_requires_access_to_all_its_keys_except_for_root() {
         AuthView view = auth.view();
         assertThat(of(view.caller("u")).checkLease(Access.WRITE, 1)).isNull();
         assertThat(of(view.caller("u")).checkLease(Access.READ, 2)).isNull();
@@ -139,10 +139,10 @@ class RequestPermissionsTest {
     }
 
     @Test
-    void nothing_is_looked_at_while_authentication_is_off() {
+    void requests_are_not_inspected_while_auth_is_disabled() {
         auth.disable();
         RequestPermissions anybody = new RequestPermissions(auth.view(), Caller.ANONYMOUS, _ -> {
-            throw new AssertionError("looked for the keys of a lease");
+            throw new AssertionError("unexpected lookup of lease keys");
         });
         assertThat(anybody.checkPut(bytes("x"), 2, true)).isNull();
         assertThat(anybody.checkLease(Access.WRITE, 2)).isNull();

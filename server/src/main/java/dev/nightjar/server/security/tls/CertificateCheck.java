@@ -5,11 +5,13 @@
 package dev.nightjar.server.security.tls;
 
 import dev.nightjar.server.config.TlsConfig;
-import dev.nightjar.server.security.tls.PathValidator.Purpose;
+import dev.nightjar.server.security.tls.ChainVerifier.Purpose;
 import io.netty.handler.ssl.OpenSslCertificateException;
 import io.netty.handler.ssl.ResumableX509ExtendedTrustManager;
 import java.math.BigInteger;
+import java.net.InetAddress;
 import java.net.Socket;
+import java.net.UnknownHostException;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.CertificateException;
@@ -18,6 +20,7 @@ import java.time.InstantSource;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.TrustManagerFactory;
@@ -30,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * and has an allowed name. Resumed sessions are checked again. Thread-safe; called during handshakes.
  */
 final class CertificateCheck extends X509ExtendedTrustManager implements ResumableX509ExtendedTrustManager {
-    /** By this number the client is told that its certificate is bad; else it would hear of an internal error. */
+    /** OpenSSL's {@code X509_V_ERR_CERT_REJECTED}. Without it, the peer would receive an internal error alert. */
     private static final int REJECTED = 28;
 
     private static final String UNVERIFIED = "tls: failed to verify certificate: ";
@@ -40,16 +43,20 @@ final class CertificateCheck extends X509ExtendedTrustManager implements Resumab
     private final TlsConfig.Clients rules;
     private final String serverName;
 
-    /** Members whose address was confirmed by DNS. Sessions resume on the event loop, where a lookup must not block. */
+    /**
+     * Peers whose address was verified through DNS. Sessions resume on the event loop, where a lookup must not block.
+     */
     private final Set<Holder> resolved = ConcurrentHashMap.newKeySet();
 
     private record Holder(X509Certificate certificate, String address) {}
 
     /**
+     * Creates a trust manager.
+     *
      * @param authorities trust anchors; empty for those of the Java runtime
-     * @param revoked serial numbers that are refused
-     * @param rules say which names are allowed, and whether clients have to come from where their certificates are for
-     * @param serverName whom a server's certificate has to be for; empty for the host that was called
+     * @param revoked serial numbers to reject
+     * @param rules the allowed names, and whether a client's address must match its certificate
+     * @param serverName the name that a server's certificate must match; empty for the host being connected to
      */
     CertificateCheck(
             List<X509Certificate> authorities,
@@ -102,7 +109,7 @@ final class CertificateCheck extends X509ExtendedTrustManager implements Resumab
         check(chain, Purpose.CLIENT_AUTH);
         Holder holder = unlistedHolder(chain[0], engine);
         if (holder != null) {
-            String problem = HolderAddress.problem(chain[0], holder.address());
+            String problem = problem(chain[0], holder.address());
             if (problem != null) {
                 resolved.remove(holder);
                 throw refusal(problem, chain[0], null);
@@ -120,12 +127,57 @@ final class CertificateCheck extends X509ExtendedTrustManager implements Resumab
         }
     }
 
-    /** Null if the client's address need not be checked, or if the certificate alone permits it. */
+    /**
+     * Returns the peer if verifying its address requires DNS; null if the check is disabled or the certificate alone
+     * passes it.
+     */
     private @Nullable Holder unlistedHolder(X509Certificate leaf, SSLEngine engine) {
         String address = engine.getPeerHost();
-        return rules.fromTheirAddress() && address != null && !HolderAddress.isListed(leaf, address)
+        return rules.fromTheirAddress() && address != null && !isListed(leaf, address)
                 ? new Holder(leaf, address)
                 : null;
+    }
+
+    /**
+     * Verifies that a peer's address matches its certificate. The certificate must list no names at all, the address
+     * itself, a DNS name that resolves to it, or a wildcard that matches its reverse lookup. May block on DNS.
+     *
+     * @param literal the peer's IP address
+     * @return the reason for rejection, or null if the address matches
+     */
+    static @Nullable String problem(X509Certificate certificate, String literal) {
+        if (isListed(certificate, literal)) {
+            return null;
+        }
+        List<String> addresses = CertificateNames.addresses(certificate);
+        List<String> hosts = CertificateNames.hosts(certificate);
+        if (hosts.isEmpty()) {
+            return "x509: certificate is valid for " + String.join(", ", addresses) + ", not " + literal;
+        }
+        InetAddress address = InetAddress.ofLiteral(literal);
+        boolean leads = hosts.stream()
+                .anyMatch(host -> host.startsWith("*")
+                        ? CertificateNames.isValidFor(certificate, address.getCanonicalHostName())
+                        : leadsTo(host, address));
+        return leads
+                ? null
+                : "tls: \"" + literal + "\" does not match any of DNSNames "
+                        + hosts.stream().collect(Collectors.joining("\" \"", "[\"", "\"]"));
+    }
+
+    /** Returns whether the certificate permits the address without a DNS lookup. */
+    private static boolean isListed(X509Certificate certificate, String literal) {
+        return (CertificateNames.addresses(certificate).isEmpty()
+                        && CertificateNames.hosts(certificate).isEmpty())
+                || CertificateNames.isValidFor(certificate, literal);
+    }
+
+    private static boolean leadsTo(String host, InetAddress address) {
+        try {
+            return List.of(InetAddress.getAllByName(host)).contains(address);
+        } catch (UnknownHostException e) {
+            return false;
+        }
     }
 
     @Override
@@ -177,5 +229,21 @@ final class CertificateCheck extends X509ExtendedTrustManager implements Resumab
     @Override
     public X509Certificate[] getAcceptedIssuers() {
         return verifier.anchors();
+    }
+
+    /** A rejected certificate, kept so that its names can be logged. */
+    static final class CertificateRefusedException extends CertificateException {
+        private static final long serialVersionUID = 1;
+
+        private final X509Certificate certificate;
+
+        CertificateRefusedException(String message, X509Certificate certificate, @Nullable CertificateException cause) {
+            super(message, cause);
+            this.certificate = certificate;
+        }
+
+        X509Certificate certificate() {
+            return certificate;
+        }
     }
 }

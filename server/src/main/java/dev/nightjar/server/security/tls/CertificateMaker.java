@@ -5,6 +5,7 @@
 package dev.nightjar.server.security.tls;
 
 import dev.nightjar.common.fs.OwnerOnlyFiles;
+import dev.nightjar.server.security.tls.CertificateNames.GeneralName;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.net.InetAddress;
@@ -29,8 +30,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes a certificate that nobody but itself has signed, for a port that was given none: it hides what is said, and
- * proves nothing. Used by the thread that starts a server.
+ * Generates self-signed certificates for {@code --auto-tls} and {@code --peer-auto-tls}. They provide encryption, but
+ * no authentication.
  */
 public final class CertificateMaker {
     private static final Logger LOG = LoggerFactory.getLogger(CertificateMaker.class);
@@ -41,10 +42,10 @@ public final class CertificateMaker {
     private static final byte[] SERVER = TlsDer.identifier("2b06010505070301");
     private static final byte[] ALTERNATIVE_NAMES = TlsDer.identifier("551d11");
 
-    /** For signatures alone: the last seven of eight bits are not used. */
+    /** Key usage with only {@code digitalSignature} set: a bit string with seven unused bits. */
     private static final byte[] SIGNS = {7, (byte) 0x80};
 
-    /** The first year that the shorter form of times cannot tell. */
+    /** The first year that requires GeneralizedTime instead of UTCTime (RFC 5280, 4.1.2.5). */
     private static final int LONG_YEAR = 2050;
 
     private static final DateTimeFormatter SHORT_TIME = DateTimeFormatter.ofPattern("yyMMddHHmmss'Z'");
@@ -52,15 +53,15 @@ public final class CertificateMaker {
 
     private CertificateMaker() {}
 
-    /** Where a certificate and its key are. */
+    /** The paths of a certificate and its private key. */
     public record Pair(Path certificate, Path key) {}
 
     /**
-     * Makes a certificate in a directory, unless there is one.
+     * Generates a certificate and key in a directory, unless both exist.
      *
-     * @param hosts whom it is for, names and addresses
-     * @param now from when it is valid
-     * @param years for how long
+     * @param hosts DNS names and IP addresses for the certificate
+     * @param now the start of the validity period
+     * @param years the length of the validity period
      */
     public static Pair provide(Path directory, List<String> hosts, Instant now, int years) throws TlsFilesException {
         Pair pair = new Pair(directory.resolve("cert.pem"), directory.resolve("key.pem"));
@@ -74,10 +75,10 @@ public final class CertificateMaker {
             generator.initialize(new ECGenParameterSpec("secp256r1"));
             KeyPair keys = generator.generateKeyPair();
             OwnerOnlyFiles.createDirectories(directory);
-            write(pair.key(), TlsPem.encode("PRIVATE KEY", keys.getPrivate().getEncoded()));
-            write(pair.certificate(), TlsPem.encode("CERTIFICATE", certificate(keys, hosts, from, until)));
+            write(pair.key(), Pem.encode("PRIVATE KEY", keys.getPrivate().getEncoded()));
+            write(pair.certificate(), Pem.encode("CERTIFICATE", certificate(keys, hosts, from, until)));
         } catch (IOException | GeneralSecurityException e) {
-            throw new TlsFilesException("cannot make a certificate in " + directory + ": " + e, e);
+            throw new TlsFilesException("cannot generate a certificate in " + directory + ": " + e, e);
         }
         LOG.atWarn()
                 .addKeyValue(

@@ -6,11 +6,11 @@ package dev.nightjar.server.security.tls;
 
 import io.netty.util.NetUtil;
 import java.net.InetAddress;
+import java.nio.charset.StandardCharsets;
 import java.security.cert.X509Certificate;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
-import javax.naming.InvalidNameException;
 import javax.naming.NamingException;
 import javax.naming.directory.Attribute;
 import javax.naming.ldap.LdapName;
@@ -19,16 +19,16 @@ import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
-/** Whom certificates name. Stateless. */
+/** Reads and matches the common name and subject alternative names of certificates. */
 public final class CertificateNames {
-    /** Under which a session keeps the name, so that it is read once for a connection and not for each call. */
+    /** The session attribute that caches the common name, so that it is parsed once per connection. */
     private static final String KNOWN = "nightjar.common-name";
 
     private CertificateNames() {}
 
     /**
-     * The common name of the client at the other end of a call; null in plaintext and if the port asks for no
-     * certificate. A port that asks for one has checked it. A certificate without common name gives an empty text.
+     * Returns the common name of the client's verified certificate; empty if it has none. Returns null for plaintext
+     * connections and for listeners that do not request client certificates.
      */
     public static @Nullable String commonName(@Nullable SSLSession session) {
         if (session == null) {
@@ -46,7 +46,7 @@ public final class CertificateNames {
         }
     }
 
-    /** The last common name of a certificate's subject, which is the one that etcd takes; empty if there is none. */
+    /** Returns the last common name of the subject, as etcd does; empty if there is none. */
     static String commonName(X509Certificate certificate) {
         String found = "";
         try {
@@ -56,17 +56,15 @@ public final class CertificateNames {
                     found = name.get().toString();
                 }
             }
-        } catch (InvalidNameException e) {
-            throw new IllegalStateException("a name that Java wrote and cannot read", e);
         } catch (NamingException e) {
-            throw new IllegalStateException("an attribute without value", e);
+            throw new IllegalStateException("cannot parse the certificate subject", e);
         }
         return found;
     }
 
     /**
-     * Whether a certificate is for a host, by the names and addresses it lists; a star stands for one first part of a
-     * name.
+     * Returns whether the subject alternative names match a host name or IP address. A wildcard matches exactly one
+     * leftmost label.
      */
     static boolean isValidFor(X509Certificate certificate, String host) {
         InetAddress address = address(host);
@@ -106,7 +104,44 @@ public final class CertificateNames {
         try {
             return GeneralName.alternativeNames(certificate).stream().filter(name -> name.tag() == tag);
         } catch (IllegalArgumentException e) {
-            return Stream.empty(); // PathValidator refuses such a certificate
+            return Stream.empty(); // ChainVerifier rejects such a certificate
+        }
+    }
+
+    /**
+     * An alternative name of a certificate, or the base of a name constraint (RFC 5280, 4.2.1.6).
+     *
+     * @param tag the DER tag, which gives the type of the name
+     */
+    record GeneralName(int tag, byte[] value) {
+        static final String ALTERNATIVE_NAMES = "2.5.29.17";
+
+        static final int EMAIL = 0x81;
+        static final int DNS = 0x82;
+        static final int URI = 0x86;
+        static final int IP = 0x87;
+
+        /**
+         * Reads the extension itself, because the JDK reports no names at all if it cannot parse one of them.
+         *
+         * @throws IllegalArgumentException if the extension is malformed
+         */
+        static List<GeneralName> alternativeNames(X509Certificate certificate) {
+            return TlsDer.extension(certificate, ALTERNATIVE_NAMES).stream()
+                    .map(GeneralName::of)
+                    .toList();
+        }
+
+        static GeneralName of(TlsDer.Element element) {
+            return new GeneralName(element.tag(), element.contents());
+        }
+
+        boolean isSupported() {
+            return tag == EMAIL || tag == DNS || tag == URI || tag == IP;
+        }
+
+        String text() {
+            return new String(value, StandardCharsets.ISO_8859_1);
         }
     }
 }

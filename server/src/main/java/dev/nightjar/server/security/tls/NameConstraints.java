@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.security.tls;
 
+import dev.nightjar.server.security.tls.CertificateNames.GeneralName;
 import io.netty.util.NetUtil;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
@@ -79,7 +80,7 @@ final class NameConstraints {
         return bases.stream().filter(base -> base.tag() == name.tag()).toList();
     }
 
-    /** The domain part of a name in lower case; empty for an IP address. */
+    /** Returns the domain part of a name in lower case; empty for an IP address. */
     private static String domain(GeneralName name) throws CertificateException {
         if (name.tag() == GeneralName.IP) {
             return "";
@@ -126,7 +127,7 @@ final class NameConstraints {
         return text.substring(0, text.lastIndexOf('@')).replaceAll("\\\\(.)|\"", "$1");
     }
 
-    /** @param network an address followed by its mask */
+    /** Matches an address against {@code network}, which is an address followed by its mask. */
     private static boolean inNetwork(byte[] address, byte[] network) {
         if (network.length != 2 * address.length) {
             return false;

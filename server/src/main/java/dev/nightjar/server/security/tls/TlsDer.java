@@ -12,7 +12,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 
-/** The few pieces of ASN.1, in its encoding DER, that keys and certificates are made of here. Stateless. */
+/** A minimal ASN.1 DER encoder and parser for keys and certificates. */
 public final class TlsDer {
     static final int INTEGER = 0x02;
     static final int BIT_STRING = 0x03;
@@ -22,16 +22,14 @@ public final class TlsDer {
     private static final int OBJECT_IDENTIFIER = 0x06;
     private static final int SEQUENCE = 0x30;
 
-    /** Tag of the part with number 0 of something whose parts have numbers; the others follow. */
+    /** The context-specific constructed tag {@code [0]}; add n for {@code [n]}. */
     static final int PART = 0xa0;
 
     public static final byte[] NULL = {5, 0};
-    public static final byte[] RSA = identifier("2a864886f70d010101");
-    public static final byte[] EC = identifier("2a8648ce3d0201");
 
     private TlsDer() {}
 
-    /** A value: tag, length, and what it is made of. */
+    /** Encodes a tag, a length and the concatenated parts. */
     static byte[] value(int tag, byte[]... parts) {
         int length = Arrays.stream(parts).mapToInt(part -> part.length).sum();
         byte[] size = BigInteger.valueOf(length).toByteArray();
@@ -56,38 +54,25 @@ public final class TlsDer {
         return value(INTEGER, number.toByteArray());
     }
 
-    /** A name that the world has agreed on, by its bytes in hexadecimal. */
+    /** Encodes an object identifier, given its content bytes in hexadecimal. */
     public static byte[] identifier(String hex) {
         return value(OBJECT_IDENTIFIER, HexFormat.of().parseHex(hex));
     }
 
-    /** A private key in the form that Java reads, from what stands for its kind and the key in that kind's own form. */
-    public static byte[] pkcs8(byte[] kind, byte[] key) {
-        return sequence(integer(BigInteger.ZERO), kind, value(OCTET_STRING, key));
+    static Element parse(byte[] der) {
+        return read(ByteBuffer.wrap(der));
     }
 
-    /** The curve that an elliptic key in its own form names: a sequence of version, key, and curve as part 0. */
-    static byte[] curveOf(byte[] key) {
-        return new Element(SEQUENCE, key)
-                .firstChild().children().stream()
-                        .filter(element -> element.tag() == PART)
-                        .findFirst()
-                        .orElseThrow(() -> new IllegalArgumentException("the key names no curve"))
-                        .contents();
-    }
-
-    /** The elements of an extension that is a sequence; empty if the certificate does not have it. */
+    /** Returns the elements of an extension that is a sequence; empty if the certificate does not have it. */
     static List<Element> extension(X509Certificate certificate, String oid) {
         byte[] wrapped = certificate.getExtensionValue(oid);
-        return wrapped == null
-                ? List.of()
-                : new Element(SEQUENCE, wrapped).firstChild().firstChild().children();
+        return wrapped == null ? List.of() : parse(wrapped).firstChild().children();
     }
 
     /** A parsed value. Its methods throw {@link IllegalArgumentException} if the contents are malformed. */
     record Element(int tag, byte[] contents) {
         Element firstChild() {
-            return read(ByteBuffer.wrap(contents));
+            return parse(contents);
         }
 
         List<Element> children() {

@@ -7,6 +7,7 @@ package dev.nightjar.server.security.tls;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.server.logging.RareLines;
+import dev.nightjar.server.security.tls.CertificateCheck.CertificateRefusedException;
 import dev.nightjar.wire.WireTls;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
@@ -16,6 +17,7 @@ import io.netty.handler.ssl.SslHandler;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -24,19 +26,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The TLS of one port, or of a member's connections to others, from files that may change meanwhile. Shared by all
- * loops.
+ * The TLS context of one listener, or of a member's outgoing peer connections, reloaded when its files change.
+ * Thread-safe.
  *
- * <p>Each connection looks whether the files are still those that were read, which takes some microseconds; the first
- * one to see a change reads them. Files that cannot be used, as a half-written one, change nothing but the log:
- * connections go on with what was read before, until the files change again.
+ * <p>Each new connection checks the file attributes, which takes a few microseconds, and the first to see a change
+ * reloads the files. If they are invalid, for example partially written, a warning is logged and the previous context
+ * stays in use until they change again.
  */
 public final class TlsEndpoint implements WireTls {
     private static final Logger LOG = LoggerFactory.getLogger(TlsEndpoint.class);
 
     private static final int MAX_HANDSHAKE_THREADS = 32;
 
-    /** Whose port it is, for the log. */
+    /** The kind of listener, which selects the log message for rejected connections. */
     public enum Side {
         CLIENT("rejected connection on client endpoint"),
         PEER("rejected connection on peer endpoint");
@@ -48,10 +50,9 @@ public final class TlsEndpoint implements WireTls {
         }
     }
 
-    /** What was read, and which state of the files that was. */
-    private record Current(TlsFiles.State state, SslContext context) {}
+    /** A context and the version of the files it was built from. */
+    private record Current(List<?> state, SslContext context) {}
 
-    /** Makes a context of the files. */
     @FunctionalInterface
     private interface Reading {
         SslContext of(TlsFiles files) throws TlsFilesException;
@@ -62,12 +63,12 @@ public final class TlsEndpoint implements WireTls {
     private final Side side;
     private final RareLines refusals = new RareLines(System::nanoTime);
 
-    /** Whether the check of a certificate may wait for the system to find a name. */
+    /** Whether certificate verification may block on DNS. */
     private final boolean asksForNames;
 
     private final Executor handshakes = newHandshakeExecutor();
 
-    /** Written with this object's lock, which is held while files are read: some milliseconds. */
+    /** Written under this object's lock, which is held for the few milliseconds of a reload. */
     private volatile Current current;
 
     private TlsEndpoint(TlsConfig config, Reading reading, Side side, InstantSource clock) throws TlsFilesException {
@@ -75,14 +76,14 @@ public final class TlsEndpoint implements WireTls {
         this.reading = reading;
         asksForNames = config.clients().fromTheirAddress();
         this.side = side;
-        TlsFiles.State state = files.state();
+        List<?> state = files.version();
         current = new Current(state, reading.of(files));
     }
 
     /**
-     * Reads the files for the first time.
+     * Creates the endpoint of a listener.
      *
-     * @throws TlsFilesException if they cannot be used
+     * @throws TlsFilesException if the files are missing or invalid
      */
     public static TlsEndpoint open(TlsConfig config, Side side) throws TlsFilesException {
         return open(config, side, InstantSource.system());
@@ -93,9 +94,9 @@ public final class TlsEndpoint implements WireTls {
     }
 
     /**
-     * The same for the long-lived connections of a member to the ports of others.
+     * Creates the endpoint for outgoing HTTP/2 connections to peers.
      *
-     * @throws TlsFilesException if the files cannot be used
+     * @throws TlsFilesException if the files are missing or invalid
      */
     public static TlsEndpoint openForCalls(ServerConfig.Links links) throws TlsFilesException {
         return new TlsEndpoint(
@@ -105,7 +106,11 @@ public final class TlsEndpoint implements WireTls {
                 InstantSource.system());
     }
 
-    /** The same for those on which it reads their pages, over HTTP/1.1. */
+    /**
+     * Creates the endpoint for outgoing HTTP/1.1 requests to peers.
+     *
+     * @throws TlsFilesException if the files are missing or invalid
+     */
     public static TlsEndpoint openForPages(ServerConfig.Links links) throws TlsFilesException {
         return new TlsEndpoint(
                 links.tls(),
@@ -117,7 +122,7 @@ public final class TlsEndpoint implements WireTls {
     @Override
     public SslContext context() {
         Current known = current;
-        return files.state().equals(known.state()) ? known.context() : readAgain();
+        return files.version().equals(known.state()) ? known.context() : readAgain();
     }
 
     @Override
@@ -127,31 +132,31 @@ public final class TlsEndpoint implements WireTls {
                 : context().newHandler(alloc);
     }
 
-    /** For handshakes that look up names. Its threads exit as soon as they are idle, so it needs no shutdown. */
+    /** Creates the executor for handshakes that use DNS. Its threads exit when idle, so it needs no shutdown. */
     private static Executor newHandshakeExecutor() {
         var executor = new ThreadPoolExecutor(
                 MAX_HANDSHAKE_THREADS,
                 MAX_HANDSHAKE_THREADS,
                 1,
                 TimeUnit.NANOSECONDS,
-                new LinkedBlockingQueue<>(), // one task for each pending handshake, which the port limits
+                new LinkedBlockingQueue<>(), // bounded by the listener's limit on pending handshakes
                 task -> Thread.ofPlatform().daemon().name("nightjar-handshake").unstarted(task));
         executor.allowCoreThreadTimeOut(true);
         return executor;
     }
 
     private synchronized SslContext readAgain() {
-        // Before the files are read, so that a change meanwhile is seen the next time.
-        TlsFiles.State state = files.state();
+        // Taken before the files are read, so that a concurrent change triggers another reload.
+        List<?> state = files.version();
         SslContext context = current.context();
         if (!state.equals(current.state())) {
             try {
                 context = reading.of(files);
-                LOG.info("read the changed TLS files");
+                LOG.info("reloaded TLS files");
             } catch (TlsFilesException e) {
                 LOG.atWarn()
                         .addKeyValue("error", e.getMessage())
-                        .log("the changed TLS files cannot be used, going on with the old ones");
+                        .log("failed to reload TLS files; keeping the previous ones");
             }
             current = new Current(state, context);
         }
@@ -165,14 +170,14 @@ public final class TlsEndpoint implements WireTls {
             reason = reason.getCause();
         }
         if (side == Side.PEER && !refusals.mayTell(host(client) + " " + reason.getMessage())) {
-            return; // a member tries again several times a second
+            return; // peers retry several times per second
         }
         var line = LOG.atWarn().addKeyValue("remote-addr", text(client)).addKeyValue("server-name", serverName);
         if (reason instanceof CertificateRefusedException refused) {
             line = line.addKeyValue("ip-addresses", CertificateNames.addresses(refused.certificate()))
                     .addKeyValue("dns-names", CertificateNames.hosts(refused.certificate()));
         }
-        // Netty's own text shows what the client sent, which may be a secret.
+        // Netty's message contains the bytes received, which may include secrets.
         String error = reason instanceof NotSslRecordException
                 ? "tls: first record does not look like a TLS handshake"
                 : String.valueOf(reason.getMessage());

@@ -17,28 +17,36 @@ import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.math.BigInteger;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.FileTime;
 import java.security.GeneralSecurityException;
 import java.security.PrivateKey;
+import java.security.PublicKey;
+import java.security.Signature;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509CRL;
 import java.security.cert.X509CRLEntry;
 import java.security.cert.X509Certificate;
+import java.security.interfaces.ECPublicKey;
+import java.security.interfaces.EdECPublicKey;
 import java.time.InstantSource;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
-/** Makes a TLS context of the files that a configuration names. Any thread. */
+/** Builds TLS contexts from the files named in a {@link TlsConfig}. Thread-safe. */
 final class TlsFiles {
     /** How long a session can be resumed. */
     private static final int SESSION_SECONDS = 60;
+
+    /** The largest curve that the native TLS library accepts for client signatures. */
+    private static final int NATIVE_CURVE_BITS = 384;
 
     private static final List<String> SUITES_OF_TLS13 =
             List.of("TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256");
@@ -60,35 +68,25 @@ final class TlsFiles {
                 .toList();
     }
 
-    /**
-     * Equal to an earlier one if the files have not changed since.
-     *
-     * @param marks one for each file
-     */
-    record State(List<Object> marks) {}
+    /** Identifies the content of a file. The file key detects replacement by rename. */
+    private record FileVersion(
+            FileTime modified, long size, @Nullable Object fileKey) {}
 
-    /** What distinguishes a file from those that had its name before. */
-    private record Mark(Object time, long size, Object identity) {}
-
-    State state() {
-        List<Object> marks = new ArrayList<>(files.size());
-        for (Path file : files) {
-            marks.add(mark(file));
-        }
-        return new State(marks);
+    /** Returns a value that equals an earlier result if no file has changed since. */
+    List<?> version() {
+        return files.stream().map(TlsFiles::fileVersion).toList();
     }
 
-    private static Object mark(Path file) {
+    private static Optional<FileVersion> fileVersion(Path file) {
         try {
-            BasicFileAttributes known = Files.readAttributes(file, BasicFileAttributes.class);
-            Object identity = known.fileKey();
-            return new Mark(known.lastModifiedTime(), known.size(), identity == null ? "" : identity);
+            BasicFileAttributes attributes = Files.readAttributes(file, BasicFileAttributes.class);
+            return Optional.of(new FileVersion(attributes.lastModifiedTime(), attributes.size(), attributes.fileKey()));
         } catch (IOException e) {
-            return "cannot be read";
+            return Optional.empty();
         }
     }
 
-    /** What a port speaks. */
+    /** Builds the context for a listener. */
     SslContext read() throws TlsFilesException {
         Own own = own();
         List<X509Certificate> authorities = authorities();
@@ -100,12 +98,12 @@ final class TlsFiles {
     }
 
     /**
-     * What is spoken with the ports of others that have the same configuration: they are shown the certificate, if
-     * there is one, and have to show one that would be let in here. Certificates that ports have made themselves prove
-     * nothing, so that any will do.
+     * Builds the context for connections to peers with the same configuration. It presents this member's certificate,
+     * if there is one, and verifies the peer's by the rules of this member's listener. With auto TLS, certificates are
+     * self-signed and not verified.
      *
-     * @param serverName whom theirs are for; empty for the host that is called
-     * @param protocols what is spoken on these connections
+     * @param serverName the name that the peer's certificate must match; empty for the host being connected to
+     * @param protocols the ALPN protocols to offer
      */
     SslContext readForCalls(String serverName, ApplicationProtocolConfig protocols) throws TlsFilesException {
         SslContextBuilder client = SslContextBuilder.forClient();
@@ -133,9 +131,9 @@ final class TlsFiles {
             throw new TlsFilesException("KeyFile and CertFile must both be present[key: " + config.keyFile()
                     + ", cert: " + config.certFile() + "]");
         }
-        List<X509Certificate> chain = TlsPem.certificates(config.certFile(), text(config.certFile()));
-        PrivateKey key = TlsPem.privateKey(config.keyFile(), text(config.keyFile()));
-        if (!TlsPem.belongTogether(key, chain.getFirst())) {
+        List<X509Certificate> chain = readCertificates(config.certFile());
+        PrivateKey key = readPrivateKey(config.keyFile());
+        if (!belongTogether(key, chain.getFirst())) {
             throw new TlsFilesException("tls: private key does not match public key");
         }
         return new Own(key, chain);
@@ -143,10 +141,10 @@ final class TlsFiles {
 
     private List<X509Certificate> authorities() throws TlsFilesException {
         String file = config.clients().trustedCaFile();
-        return file.isEmpty() ? List.of() : TlsPem.certificates(file, text(file));
+        return file.isEmpty() ? List.of() : readCertificates(file);
     }
 
-    /** Says whom to trust. */
+    /** Configures peer verification. */
     @FunctionalInterface
     private interface Trust {
         void addTo(SslContextBuilder builder) throws TlsFilesException, GeneralSecurityException;
@@ -160,16 +158,15 @@ final class TlsFiles {
                     .protocols(config.terms().protocols())
                     .ciphers(suites(), SupportedCipherSuiteFilter.INSTANCE)
                     .sessionTimeout(SESSION_SECONDS);
-            // The others' keys are not known yet, but are mostly of their authority's kind.
+            // Peer keys are not known yet, but usually have the same type as their CA's.
             if (!EventLoops.isNativeAccessEnabled()
-                    || Stream.concat(chain.stream(), authorities.stream()).anyMatch(TlsPem::hasKeyForJavaOnly)) {
+                    || Stream.concat(chain.stream(), authorities.stream()).anyMatch(TlsFiles::hasKeyForJavaOnly)) {
                 builder.sslProvider(SslProvider.JDK);
             }
             trust.addTo(builder);
             return builder.build();
         } catch (IOException | GeneralSecurityException | RuntimeException e) {
-            // Also what the libraries do not announce: a file that is bad must not end connections that could go on
-            // without it.
+            // Includes unchecked exceptions: a bad file must not fail connections that can use the previous context.
             throw new TlsFilesException("certificate or key cannot be used: " + e.getMessage(), e);
         }
     }
@@ -203,12 +200,24 @@ final class TlsFiles {
                     ? Set.of()
                     : entries.stream().map(X509CRLEntry::getSerialNumber).collect(Collectors.toUnmodifiableSet());
         } catch (GeneralSecurityException e) {
-            throw new TlsFilesException(file + " is no list of revoked certificates: " + e.getMessage(), e);
+            throw new TlsFilesException(file + ": malformed CRL: " + e.getMessage(), e);
         }
     }
 
-    static String text(String file) throws TlsFilesException {
-        return new String(bytes(file), StandardCharsets.ISO_8859_1);
+    static List<X509Certificate> readCertificates(String file) throws TlsFilesException {
+        try {
+            return Pem.certificates(bytes(file));
+        } catch (GeneralSecurityException e) {
+            throw new TlsFilesException(file + ": " + e.getMessage(), e);
+        }
+    }
+
+    static PrivateKey readPrivateKey(String file) throws TlsFilesException {
+        try {
+            return Pem.privateKey(bytes(file), null);
+        } catch (GeneralSecurityException e) {
+            throw new TlsFilesException(file + ": " + e.getMessage(), e);
+        }
     }
 
     private static byte[] bytes(String file) throws TlsFilesException {
@@ -219,5 +228,34 @@ final class TlsFiles {
         } catch (IOException e) {
             throw new TlsFilesException("open " + file + ": " + e.getMessage(), e);
         }
+    }
+
+    /** Returns whether the key belongs to the certificate, by signing and verifying sample data. */
+    static boolean belongTogether(PrivateKey key, X509Certificate certificate) {
+        try {
+            Signature signature = Signature.getInstance(
+                    switch (key.getAlgorithm()) {
+                        case "RSA" -> "SHA256withRSA";
+                        case "EC" -> "SHA256withECDSA";
+                        default -> "EdDSA";
+                    });
+            byte[] something = certificate.getSignature();
+            signature.initSign(key);
+            signature.update(something);
+            byte[] signed = signature.sign();
+            signature.initVerify(certificate.getPublicKey());
+            signature.update(something);
+            return signature.verify(signed);
+        } catch (GeneralSecurityException e) {
+            return false;
+        }
+    }
+
+    /** Returns whether the native TLS library lacks full support for the certificate's key: Ed25519 or P-521. */
+    private static boolean hasKeyForJavaOnly(X509Certificate certificate) {
+        PublicKey key = certificate.getPublicKey();
+        return key instanceof EdECPublicKey
+                || (key instanceof ECPublicKey elliptic
+                        && elliptic.getParams().getOrder().bitLength() > NATIVE_CURVE_BITS);
     }
 }

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server.security.tls;
 
-/** Files for TLS that cannot be used; the message says which and why. */
+/** Thrown if a certificate, key or CRL file is missing or invalid. */
 public final class TlsFilesException extends Exception {
     private static final long serialVersionUID = 1;
 

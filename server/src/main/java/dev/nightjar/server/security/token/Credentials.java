@@ -11,12 +11,12 @@ import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
-/** Tokens as requests carry them. Pure functions. */
+/** Extracts auth tokens from request headers. */
 public final class Credentials {
-    /** The header that is looked at first. */
+    /** The header that takes precedence. */
     public static final String TOKEN_HEADER = "token";
 
-    /** The header that is looked at if the first is absent. */
+    /** The fallback header. */
     public static final String AUTHORIZATION_HEADER = "authorization";
 
     private static final String SCHEME = "Bearer ";
@@ -25,23 +25,23 @@ public final class Credentials {
     private Credentials() {}
 
     /**
-     * The token of a request, null if it is anonymous.
+     * Returns the token of a request, or null if the request is anonymous.
      *
-     * @param token first value of {@link #TOKEN_HEADER}, null without that header
-     * @param authorization first value of {@link #AUTHORIZATION_HEADER}, null without that header
+     * @param token the first value of {@link #TOKEN_HEADER}, or null
+     * @param authorization the first value of {@link #AUTHORIZATION_HEADER}, or null
      */
     public static @Nullable String token(@Nullable String token, @Nullable String authorization) {
         String sent = token != null ? token : authorization;
         return sent != null && sent.startsWith(SCHEME) ? sent.substring(SCHEME.length()) : sent;
     }
 
-    /** What stands for a token in log lines. */
+    /** Returns a short hash that identifies a token in log lines without revealing it. */
     public static String fingerprint(String token) {
         try {
             byte[] hash = MessageDigest.getInstance("SHA-256").digest(token.getBytes(UTF_8));
             return HexFormat.of().formatHex(hash, 0, FINGERPRINT_BYTES);
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every JDK has SHA-256", e);
+            throw new IllegalStateException("SHA-256 is not available", e);
         }
     }
 }

@@ -17,8 +17,8 @@ import javax.crypto.Mac;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The ways to sign a token, with the JDK's means: the library for JWT wants another one for EdDSA, and refuses secrets
- * that etcd takes. Stateless.
+ * The JWT signing algorithms, implemented with the JDK. The JWT library needs a further dependency for EdDSA and
+ * rejects short secrets that etcd accepts.
  */
 enum JwtAlgorithm {
     HS256(Family.SECRET, "HmacSHA256"),
@@ -35,19 +35,29 @@ enum JwtAlgorithm {
     ES512(Family.P521, "SHA512withECDSAinP1363Format"),
     EDDSA(Family.ED25519, "Ed25519");
 
-    /** What a key has to be. */
+    /** The type of key that an algorithm requires. */
     enum Family {
-        SECRET,
-        RSA,
-        P256,
-        P384,
-        P521,
-        ED25519
+        SECRET("HMAC", 0, null),
+        RSA("RSA", 0, null),
+        P256("EC", 256, "2a8648ce3d030107"),
+        P384("EC", 384, "2b81040022"),
+        P521("EC", 521, "2b81040023"),
+        ED25519("Ed25519", 0, null);
+
+        final String keyAlgorithm;
+        final int curveBits;
+        final @Nullable String curveOid;
+
+        Family(String keyAlgorithm, int curveBits, @Nullable String curveOid) {
+            this.keyAlgorithm = keyAlgorithm;
+            this.curveBits = curveBits;
+            this.curveOid = curveOid;
+        }
     }
 
     private final Family family;
     private final String jdkName;
-    /** Length of the hash in a PSS signature, 0 for all others. */
+    /** The digest size of a PSS signature; 0 for other algorithms. */
     private final int pssBits;
 
     JwtAlgorithm(Family family, String jdkName) {
@@ -60,7 +70,7 @@ enum JwtAlgorithm {
         this.pssBits = pssBits;
     }
 
-    /** By the name in {@code --auth-token}, null if there is none. */
+    /** Returns the algorithm with the given {@link #label}, or null. */
     static @Nullable JwtAlgorithm of(String label) {
         for (JwtAlgorithm algorithm : values()) {
             if (algorithm.label().equals(label)) {
@@ -70,7 +80,7 @@ enum JwtAlgorithm {
         return null;
     }
 
-    /** The name in tokens and in {@code --auth-token}. */
+    /** Returns the name used in token headers and in {@code --auth-token}. */
     String label() {
         return this == EDDSA ? "EdDSA" : name();
     }
@@ -101,7 +111,7 @@ enum JwtAlgorithm {
         try {
             return signature.verify(signed);
         } catch (SignatureException e) {
-            return false; // not even of the right form
+            return false; // malformed signature
         }
     }
 

@@ -5,20 +5,43 @@
 package dev.nightjar.server.security.token;
 
 import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.security.tls.Pem;
+import dev.nightjar.server.security.token.JwtAlgorithm.Family;
 import java.io.IOException;
+import java.math.BigInteger;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
+import java.security.InvalidKeyException;
 import java.security.Key;
+import java.security.KeyFactory;
+import java.security.KeyPairGenerator;
 import java.security.PrivateKey;
 import java.security.PublicKey;
+import java.security.SecureRandom;
+import java.security.interfaces.ECKey;
+import java.security.interfaces.ECPrivateKey;
+import java.security.interfaces.EdECPrivateKey;
+import java.security.interfaces.RSAPrivateCrtKey;
+import java.security.spec.ECFieldFp;
+import java.security.spec.ECParameterSpec;
+import java.security.spec.ECPoint;
+import java.security.spec.ECPublicKeySpec;
+import java.security.spec.NamedParameterSpec;
+import java.security.spec.RSAPublicKeySpec;
 import java.util.Arrays;
+import javax.crypto.KeyAgreement;
 import javax.crypto.spec.SecretKeySpec;
 import org.jspecify.annotations.Nullable;
 
-/** The keys of one moment, and the files they were read from. Immutable; has no {@code toString} on purpose. */
+/**
+ * The JWT signing and verification keys, with the file contents they were parsed from. Immutable. Deliberately has no
+ * {@code toString}, and its exceptions reveal no key material.
+ */
 final class JwtKeys {
     private static final byte[] NO_FILE = {};
+
+    private static final byte[] PROBE = {1, 2, 3};
 
     private final JwtAlgorithm algorithm;
     private final byte[] publicFile;
@@ -40,32 +63,32 @@ final class JwtKeys {
             this.verifying = signing;
             return;
         }
-        PrivateKey own = privateFile.length == 0 ? null : PemKeys.privateKey(algorithm.family(), privateFile);
+        PrivateKey own = privateFile.length == 0 ? null : parsePrivateKey(algorithm.family(), privateFile);
         this.signing = own;
         if (own == null) {
-            this.verifying = PemKeys.publicKey(algorithm.family(), publicFile);
+            this.verifying = parsePublicKey(algorithm.family(), publicFile);
         } else if (publicFile.length == 0) {
-            this.verifying = PublicHalf.of(algorithm, own);
+            this.verifying = derivePublicKey(algorithm, own);
         } else {
-            PublicKey given = PemKeys.publicKey(algorithm.family(), publicFile);
-            if (!PublicHalf.matches(algorithm, own, given)) {
+            PublicKey given = parsePublicKey(algorithm.family(), publicFile);
+            if (!isKeyPair(algorithm, own, given)) {
                 throw new ConfigException("auth: public and private keys don't match");
             }
             this.verifying = given;
         }
     }
 
-    /** Reads the files that the settings name. The exceptions tell nothing of what is in them. */
-    static JwtKeys read(JwtSettings settings) throws IOException, ConfigException {
-        return of(settings.algorithm(), read(settings.publicKey()), read(settings.privateKey()));
+    static JwtKeys read(JwtAlgorithm algorithm, @Nullable Path publicKey, @Nullable Path privateKey)
+            throws IOException, ConfigException {
+        return of(algorithm, read(publicKey), read(privateKey));
     }
 
-    /** Reads the files again; the same if nothing has changed. */
-    JwtKeys readAgain(JwtSettings settings) throws IOException, ConfigException {
-        byte[] newPublic = read(settings.publicKey());
-        byte[] newPrivate = read(settings.privateKey());
-        boolean same = Arrays.equals(newPublic, publicFile) && Arrays.equals(newPrivate, privateFile);
-        return same ? this : of(settings.algorithm(), newPublic, newPrivate);
+    /** Reads the files again; returns this instance if their contents are unchanged. */
+    JwtKeys reload(@Nullable Path publicKey, @Nullable Path privateKey) throws IOException, ConfigException {
+        byte[] newPublic = read(publicKey);
+        byte[] newPrivate = read(privateKey);
+        boolean unchanged = Arrays.equals(newPublic, publicFile) && Arrays.equals(newPrivate, privateFile);
+        return unchanged ? this : of(algorithm, newPublic, newPrivate);
     }
 
     private static JwtKeys of(JwtAlgorithm algorithm, byte[] publicFile, byte[] privateFile) throws ConfigException {
@@ -82,24 +105,24 @@ final class JwtKeys {
         }
         byte[] content = Files.readAllBytes(file);
         if (content.length == 0) {
-            throw new ConfigException("auth: missing key data"); // perhaps it is being written
+            throw new ConfigException("auth: missing key data"); // the file may be in the middle of an update
         }
         return content;
     }
 
-    /** Whether tokens can be given out. */
+    /** Returns whether a signing key is configured. */
     boolean canSign() {
         return signing != null;
     }
 
     byte[] sign(byte[] input) {
         if (signing == null) {
-            throw new IllegalStateException("there is no private key");
+            throw new IllegalStateException("no signing key is configured");
         }
         try {
             return algorithm.sign(signing, input);
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("the key was tried when it was read", e);
+            throw new IllegalStateException("signing failed with a validated key", e);
         }
     }
 
@@ -107,7 +130,77 @@ final class JwtKeys {
         try {
             return algorithm.verify(verifying, input, signature);
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("the key was made for this algorithm", e);
+            throw new IllegalStateException("verification failed with a validated key", e);
         }
+    }
+
+    static PrivateKey parsePrivateKey(Family family, byte[] pem) throws GeneralSecurityException {
+        return (PrivateKey) checkType(family, Pem.privateKey(pem, family.curveOid));
+    }
+
+    static PublicKey parsePublicKey(Family family, byte[] pem) throws GeneralSecurityException {
+        return (PublicKey) checkType(family, Pem.publicKey(pem));
+    }
+
+    private static Key checkType(Family family, Key key) throws GeneralSecurityException {
+        if (key instanceof ECKey ec && ec.getParams().getOrder().bitLength() != family.curveBits) {
+            throw new InvalidKeyException("wrong curve");
+        }
+        return KeyFactory.getInstance(family.keyAlgorithm).translateKey(key); // rejects keys of other algorithms
+    }
+
+    /** Derives the public key, because etcd accepts a private key alone. The JDK has no API for this. */
+    static PublicKey derivePublicKey(JwtAlgorithm algorithm, PrivateKey key) throws GeneralSecurityException {
+        return switch (key) {
+            case RSAPrivateCrtKey rsa ->
+                KeyFactory.getInstance("RSA")
+                        .generatePublic(new RSAPublicKeySpec(rsa.getModulus(), rsa.getPublicExponent()));
+            case ECPrivateKey ec -> ofCurve(algorithm, ec);
+            case EdECPrivateKey ed ->
+                ofEdwards(ed.getBytes().orElseThrow(() -> new InvalidKeyException("key is not extractable")));
+            default -> throw new InvalidKeyException("cannot derive the public key");
+        };
+    }
+
+    private static boolean isKeyPair(JwtAlgorithm algorithm, PrivateKey key, PublicKey candidate)
+            throws GeneralSecurityException {
+        return algorithm.verify(candidate, PROBE, algorithm.sign(key, PROBE));
+    }
+
+    /**
+     * The public key is the private scalar times the generator. ECDH with the generator as the peer's key yields its x
+     * coordinate; y is one of two square roots, and a test signature selects the right one.
+     */
+    private static PublicKey ofCurve(JwtAlgorithm algorithm, ECPrivateKey key) throws GeneralSecurityException {
+        ECParameterSpec curve = key.getParams();
+        KeyFactory factory = KeyFactory.getInstance("EC");
+        KeyAgreement agreement = KeyAgreement.getInstance("ECDH");
+        agreement.init(key);
+        agreement.doPhase(factory.generatePublic(new ECPublicKeySpec(curve.getGenerator(), curve)), true);
+        BigInteger x = new BigInteger(1, agreement.generateSecret());
+
+        BigInteger prime = ((ECFieldFp) curve.getCurve().getField()).getP();
+        BigInteger square = x.pow(3)
+                .add(curve.getCurve().getA().multiply(x))
+                .add(curve.getCurve().getB())
+                .mod(prime);
+        // The primes of all three curves are 3 mod 4, so a square root is the power (p + 1) / 4.
+        BigInteger y = square.modPow(prime.add(BigInteger.ONE).shiftRight(2), prime);
+        PublicKey one = factory.generatePublic(new ECPublicKeySpec(new ECPoint(x, y), curve));
+        return isKeyPair(algorithm, key, one)
+                ? one
+                : factory.generatePublic(new ECPublicKeySpec(new ECPoint(x, prime.subtract(y)), curve));
+    }
+
+    /** An Ed25519 private key is the seed of its pair, so replaying it as the random source regenerates the pair. */
+    private static PublicKey ofEdwards(byte[] seed) throws GeneralSecurityException {
+        KeyPairGenerator generator = KeyPairGenerator.getInstance("Ed25519");
+        generator.initialize(NamedParameterSpec.ED25519, new SecureRandom() {
+            @Override
+            public void nextBytes(byte[] bytes) {
+                System.arraycopy(seed, 0, bytes, 0, bytes.length);
+            }
+        });
+        return generator.generateKeyPair().getPublic();
     }
 }

@@ -15,41 +15,58 @@ import com.nimbusds.jwt.SignedJWT;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.GoDuration;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.text.ParseException;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.Base64;
 import java.util.Date;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Signed tokens that say themselves whose they are. Any thread. The members remember nothing of them: a token is good
- * until it runs out or {@link dev.nightjar.core.auth.AuthView#checkNotRevoked} refuses it, and opens keys until the
- * auth revision in it is old.
+ * Issues and verifies JSON Web Tokens. Thread-safe.
  *
- * <p>To check a signature takes up to a millisecond, too long for each request, so tokens that were good are known for
- * as long as the keys stay.
+ * <p>Members do not track issued tokens. A token is valid until it expires or
+ * {@link dev.nightjar.core.auth.AuthView#checkNotRevoked} rejects it, and it gives access to keys only while its auth
+ * revision is current.
+ *
+ * <p>Verifying a signature takes up to a millisecond, so verified tokens are cached until the keys change.
  */
 final class JwtTokens implements Tokens {
-    /** Good tokens that are known, a kilobyte each; then all are checked again. */
+    /** An entry takes about 1 KB. The cache is cleared when it is full. */
     static final int MOST_KNOWN = 10_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(JwtTokens.class);
     private static final String USER = "username";
     private static final String REVISION = "revision";
 
-    private final JwtSettings settings;
+    private static final Set<String> OPTIONS = Set.of("sign-method", "pub-key", "priv-key", "ttl");
+    private static final Duration DEFAULT_TTL = Duration.ofMinutes(5);
+
+    private final JwtAlgorithm algorithm;
+
+    /** Null to derive the public key from the private key. */
+    private final @Nullable Path publicKeyFile;
+
+    /** The signing key or secret; null to only verify tokens. */
+    private final @Nullable Path privateKeyFile;
+
+    private final Duration ttl;
     private final InstantSource clock;
     private volatile Checker checker;
-    /** Only {@link #maintain} has to do with it, so that one trouble is one line. */
+    /** Suppresses repeated log lines. Accessed only by {@link #maintain}. */
     private @Nullable String lastTrouble;
 
-    /** What a token says. */
+    /** The claims of a token with a valid signature. */
     private record Content(Caller caller, Instant notBefore, Instant expires) {}
 
     private record Checker(JwtKeys keys, Map<String, Content> known) {
@@ -58,14 +75,45 @@ final class JwtTokens implements Tokens {
         }
     }
 
-    JwtTokens(JwtSettings settings, InstantSource clock) throws ConfigException {
-        this.settings = settings;
+    /** Creates a provider from the options of {@code --auth-token=jwt,…}. */
+    JwtTokens(Map<String, String> options, InstantSource clock) throws ConfigException {
+        Set<String> unknown = new TreeSet<>(options.keySet());
+        unknown.removeAll(OPTIONS);
+        if (!unknown.isEmpty()) {
+            LOG.atWarn().addKeyValue("keys", unknown).log("unknown JWT options");
+        }
+        JwtAlgorithm selected = JwtAlgorithm.of(options.getOrDefault("sign-method", ""));
+        if (selected == null) {
+            throw invalidOptions("auth: invalid auth signature method");
+        }
+        this.algorithm = selected;
+        this.publicKeyFile = path(options.get("pub-key"));
+        this.privateKeyFile = path(options.get("priv-key"));
+        this.ttl = parseTtl(options.getOrDefault("ttl", ""));
         this.clock = clock;
         try {
-            this.checker = new Checker(JwtKeys.read(settings));
+            this.checker = new Checker(JwtKeys.read(algorithm, publicKeyFile, privateKeyFile));
         } catch (IOException e) {
-            throw JwtSettings.invalid(e.toString());
+            throw invalidOptions(e.toString());
         }
+    }
+
+    private static @Nullable Path path(@Nullable String text) {
+        return text == null || text.isEmpty() ? null : Path.of(text);
+    }
+
+    private static Duration parseTtl(String text) throws ConfigException {
+        try {
+            return text.isEmpty() ? DEFAULT_TTL : GoDuration.parse(text);
+        } catch (ConfigException e) {
+            throw invalidOptions("ttl: " + e.getMessage());
+        }
+    }
+
+    /** Logs the reason and returns the generic error that etcd reports. */
+    static ConfigException invalidOptions(String reason) {
+        LOG.atError().addKeyValue("error", reason).log("invalid --auth-token options");
+        return new ConfigException("auth: invalid auth options");
     }
 
     @Override
@@ -80,14 +128,13 @@ final class JwtTokens implements Tokens {
 
     @Override
     public String issue(String user, long authRevision, String logged) {
-        JWSHeader header = new JWSHeader.Builder(
-                        JWSAlgorithm.parse(settings.algorithm().label()))
+        JWSHeader header = new JWSHeader.Builder(JWSAlgorithm.parse(algorithm.label()))
                 .type(JOSEObjectType.JWT)
                 .build();
         JWTClaimsSet claims = new JWTClaimsSet.Builder()
                 .claim(USER, user)
                 .claim(REVISION, authRevision)
-                .expirationTime(Date.from(clock.instant().plus(settings.ttl())))
+                .expirationTime(Date.from(clock.instant().plus(ttl)))
                 .build();
         byte[] input = new SignedJWT(header, claims).getSigningInput();
         return new String(input, US_ASCII) + "." + Base64URL.encode(checker.keys.sign(input));
@@ -114,11 +161,8 @@ final class JwtTokens implements Tokens {
     private @Nullable Content read(String token, JwtKeys keys) {
         try {
             SignedJWT jwt = SignedJWT.parse(token);
-            // What the token says of its algorithm is compared, never followed.
-            if (!jwt.getHeader()
-                            .getAlgorithm()
-                            .getName()
-                            .equals(settings.algorithm().label())
+            // The token's algorithm header is untrusted: it must match the configured one and never selects it.
+            if (!jwt.getHeader().getAlgorithm().getName().equals(algorithm.label())
                     || !keys.verify(jwt.getSigningInput(), decode(jwt.getSignature()))) {
                 return null;
             }
@@ -139,7 +183,7 @@ final class JwtTokens implements Tokens {
         }
     }
 
-    /** Unlike the library's, it skips nothing that does not belong there; signed tokens have no padding. */
+    /** Decodes strictly. The library's decoder skips invalid characters, and JWS forbids padding. */
     private static byte[] decode(Base64URL text) {
         String signature = text.toString();
         if (signature.endsWith("=")) {
@@ -148,20 +192,20 @@ final class JwtTokens implements Tokens {
         return Base64.getUrlDecoder().decode(signature);
     }
 
-    /** Goes on with the old keys as long as the new ones are of no use, for they may be half written. */
+    /** Reloads changed key files. Invalid files may be partially written, so the old keys stay in use. */
     @Override
     public void maintain() {
         String trouble = null;
         try {
-            JwtKeys now = checker.keys.readAgain(settings);
+            JwtKeys now = checker.keys.reload(publicKeyFile, privateKeyFile);
             if (now != checker.keys) {
                 checker = new Checker(now);
-                LOG.info("reloaded the keys of JWT");
+                LOG.info("reloaded JWT keys");
             }
         } catch (IOException | ConfigException e) {
             trouble = e.toString();
             if (!trouble.equals(lastTrouble)) {
-                LOG.atWarn().addKeyValue("error", trouble).log("failed to reload the keys of JWT");
+                LOG.atWarn().addKeyValue("error", trouble).log("failed to reload JWT keys");
             }
         }
         lastTrouble = trouble;

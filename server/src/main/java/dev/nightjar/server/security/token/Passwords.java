@@ -4,8 +4,12 @@
  */
 package dev.nightjar.server.security.token;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import at.favre.lib.crypto.bcrypt.BCrypt;
+import at.favre.lib.crypto.bcrypt.LongPasswordStrategies;
+import at.favre.lib.crypto.bcrypt.LongPasswordStrategy;
 import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserChangePasswordRequest;
 import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
@@ -18,18 +22,21 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hashes passwords and compares them. Any thread may call it. The work, about 50 ms for each password, is done by the
- * workers, which then call back; what needs no work is answered at once, also that they have too much to do.
+ * Hashes and verifies passwords on a worker pool. Thread-safe.
  *
- * <p>Only hashes get into the log: a request goes in here with a password and comes out with its hash instead. Check
- * first whether the caller may send it at all, or anybody could keep the workers busy.
+ * <p>One bcrypt operation takes about 50 ms, and its callback runs on the worker. Results that need no hashing,
+ * including rejection by a full queue, are reported on the calling thread.
+ *
+ * <p>Requests pass through this class before they are proposed, so that only hashes reach the Raft log. Authorize a
+ * request first, or any client could keep the workers busy.
  */
 public final class Passwords {
-    /** Bcrypt looks at no more. */
+    /** Bcrypt ignores further bytes. */
     static final int MOST_BYTES = 72;
 
     private static final int MAX_LOGGED_NAME = 256;
@@ -41,9 +48,11 @@ public final class Passwords {
     private final Executor workers;
 
     /**
-     * @param cost strength of new hashes, 4 to 31
-     * @param random asked for when it is needed, as the first one takes a while to make
-     * @param workers few, with a bounded queue, none of them an event loop
+     * Creates a password hasher.
+     *
+     * @param cost the bcrypt cost of new hashes, 4 to 31
+     * @param random supplied lazily, because creating the first {@code SecureRandom} is slow
+     * @param workers a small pool with a bounded queue; never an event loop
      */
     public Passwords(int cost, Supplier<SecureRandom> random, Executor workers) {
         this.cost = cost;
@@ -51,7 +60,7 @@ public final class Passwords {
         this.workers = workers;
     }
 
-    /** Makes a request ready for the log; a user without password needs no hash. */
+    /** Replaces the request's password with its hash. A {@code no_password} user gets no hash. */
     public void hash(AuthUserAddRequest request, Consumer<AuthUserAddRequest> next, Consumer<ApiError> refused) {
         AuthUserAddRequest.Builder ready = request.toBuilder().clearPassword().clearHashedPassword();
         if (request.getOptions().getNoPassword()) {
@@ -64,7 +73,10 @@ public final class Passwords {
         }
     }
 
-    /** Makes a request ready for the log; without a password it goes there as it is, for it may bring a hash. */
+    /**
+     * Replaces the request's password with its hash. A request without a password is passed on unchanged, because it
+     * may carry a hash.
+     */
     public void hash(
             AuthUserChangePasswordRequest request,
             Consumer<AuthUserChangePasswordRequest> next,
@@ -98,7 +110,7 @@ public final class Passwords {
     public static AuthenticateRequest trim(AuthView view, AuthenticateRequest request) {
         String name = request.getName();
         boolean known = view.passwordHash(name) != null;
-        // The empty name is never a user's, whereas a prefix of a long name may be.
+        // No user has the empty name, whereas a prefix of a long name could belong to one.
         return AuthenticateRequest.newBuilder()
                 .setName(known || name.length() <= MAX_LOGGED_NAME ? name : "")
                 .setPassword(request.getPassword()
@@ -107,10 +119,10 @@ public final class Passwords {
     }
 
     /**
-     * Compares a password with the user's, as {@code view} has it. If the user has another one when the log comes to
-     * the login, it has to be compared again.
+     * Verifies a password against the user's hash in {@code view}. If the password changes before the login is applied,
+     * it must be verified again.
      *
-     * @param givenUp whether nobody waits for the answer any more: then there is none, and no work
+     * @param givenUp whether the call was cancelled; if so, the work is skipped and no callback runs
      */
     public void check(
             AuthView view,
@@ -147,6 +159,35 @@ public final class Passwords {
             workers.execute(task);
         } catch (RejectedExecutionException e) {
             refused.accept(ApiError.TOO_MANY_REQUESTS);
+        }
+    }
+
+    /**
+     * Computes and verifies bcrypt hashes in etcd's {@code $2a$} format. A separate class, so that the library is
+     * loaded only on first use.
+     */
+    private static final class Bcrypt {
+        private static final BCrypt.Version VERSION = BCrypt.Version.VERSION_2A;
+        private static final LongPasswordStrategy TRUNCATE = LongPasswordStrategies.truncate(VERSION);
+        private static final Pattern HASH =
+                Pattern.compile("\\$2[abxy]\\$(?:0[4-9]|[12][0-9]|3[01])\\$[./A-Za-z0-9]{53}");
+
+        private Bcrypt() {}
+
+        static byte[] hash(int cost, SecureRandom random, byte[] password) {
+            return BCrypt.with(VERSION, random, TRUNCATE).hash(cost, password);
+        }
+
+        /**
+         * Returns whether the password matches the hash. An invalid hash matches nothing, but takes as long to check as
+         * a valid one of {@code cost}, so that timing does not reveal whether a user exists.
+         */
+        static boolean matches(int cost, byte[] password, byte[] stored) {
+            // Clients can store arbitrary bytes as a hash.
+            boolean isHash = HASH.matcher(new String(stored, ISO_8859_1)).matches();
+            byte[] hash =
+                    isHash ? stored : ("$2a$" + cost / 10 + cost % 10 + "$" + ".".repeat(53)).getBytes(ISO_8859_1);
+            return BCrypt.verifyer(null, TRUNCATE).verify(password, hash).verified && isHash;
         }
     }
 }

@@ -19,15 +19,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Random words that each member remembers: {@code kXwQpOhzRtYbNmVa.1234}. Any thread; the map is the only state.
+ * Issues random tokens such as {@code kXwQpOhzRtYbNmVa.1234}, which every member keeps in memory. Thread-safe.
  *
- * <p>A token lives from its last use on, which only the member knows that saw it. It has no age in revisions: who shows
- * it is taken for the user of now. A restart forgets all.
+ * <p>A token expires when it has not been used for the TTL; each member tracks only the uses that it has seen. Tokens
+ * carry no auth revision, so they always authenticate at the current one. A restart drops all tokens.
  */
 final class SimpleTokens implements Tokens {
-    /**
-     * About 10 MB. Beyond it the one that was not used for longest ends, which a client makes up for by a new login.
-     */
+    /** About 10 MB. At the limit the least recently used token is evicted, and its client logs in again. */
     static final int MOST_TOKENS = 50_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(SimpleTokens.class);
@@ -63,7 +61,7 @@ final class SimpleTokens implements Tokens {
 
     @Override
     public String newPrefix() {
-        // At the first login, because a server without authentication has no tokens to warn of.
+        // Warn at the first login rather than at startup, where authentication may be disabled.
         if (!warned.getAndSet(true)) {
             LOG.warn("simple token is not cryptographically signed");
         }

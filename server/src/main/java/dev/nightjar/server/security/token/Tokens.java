@@ -18,18 +18,19 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What users get when they log in and show with each request. Any thread; a member has one of these.
+ * Issues auth tokens and resolves them to users. Each member has one provider. Thread-safe.
  *
- * <p>The way of a login, on the member that was asked and, from the log on, on each:
+ * <p>A login takes three steps:
  *
- * <pre>
- *   refusal, newPrefix       then the name of the user and the prefix go into the log, never the password
- *   loggedIn                 when it is applied; the token is the prefix, a dot and the index in the log
- *   issue                    what the client gets, on the member that was asked
- * </pre>
+ * <ol>
+ *   <li>The member that received the request calls {@link #refusal} and {@link #newPrefix}, and proposes the user name
+ *       and the prefix, never the password.
+ *   <li>Every member applies the entry and calls {@link #loggedIn} with the token {@code <prefix>.<log index>}.
+ *   <li>The receiving member calls {@link #issue} and returns the result to the client.
+ * </ol>
  */
-public sealed interface Tokens extends LoginObserver permits SimpleTokens, JwtTokens, NoTokens {
-    /** What {@code --auth-token} asks for. */
+public sealed interface Tokens extends LoginObserver permits SimpleTokens, JwtTokens, Tokens.NoTokens {
+    /** Creates the provider selected by {@code --auth-token}. */
     static Tokens open(
             ServerConfig.Auth settings, Supplier<SecureRandom> random, LongSupplier nanoTime, InstantSource clock)
             throws ConfigException {
@@ -38,45 +39,73 @@ public sealed interface Tokens extends LoginObserver permits SimpleTokens, JwtTo
         for (int i = 1; i < parts.length; i++) {
             String[] pair = parts[i].split("=", -1);
             if (pair.length != 2 || options.put(pair[0], pair[1]) != null) {
-                throw JwtSettings.invalid("invalid token option");
+                throw JwtTokens.invalidOptions("invalid token option");
             }
         }
         return switch (parts[0]) {
             case "simple" -> new SimpleTokens(random, nanoTime, settings.simpleTokenTtl());
-            case "jwt" -> new JwtTokens(JwtSettings.of(options), clock);
+            case "jwt" -> new JwtTokens(options, clock);
             case "" -> new NoTokens();
-            default -> throw JwtSettings.invalid("unknown token type");
+            default -> throw JwtTokens.invalidOptions("unknown token type");
         };
     }
 
-    /** Why nobody can log in here, null if users can. */
+    /** Returns the error for login attempts if this provider cannot issue tokens, or null if it can. */
     @Nullable
     ApiError refusal();
 
-    /** What a login brings into the log; empty if members need not know the token, which then is no part of it. */
+    /** Returns the random token prefix to replicate; empty if members do not track tokens. */
     String newPrefix();
 
     /**
-     * The token that a client gets. May take a millisecond or two.
+     * Returns the token for the client. Signing may take a millisecond or two.
      *
-     * @param authRevision revision at which the password was right
-     * @param logged the token that members were told by {@link #loggedIn}
+     * @param authRevision the auth revision at which the password was verified
+     * @param logged the token passed to {@link #loggedIn}
      */
     String issue(String user, long authRevision, String logged);
 
     /**
-     * Whose token it is, null if it is not good.
+     * Returns the caller that a token identifies, or null if the token is invalid or expired.
      *
-     * @param authRevision revision of the newest view
+     * @param authRevision the current auth revision
      */
     @Nullable
     Caller caller(String token, long authRevision);
 
-    /** The log index of the login that a token claims to come from, 0 if it has none. Not authenticated. */
+    /** Returns the log index of the login that a token claims to come from, or 0. The value is not authenticated. */
     default long loginIndex(String token) {
         return 0;
     }
 
-    /** To be called once a second, on a thread that may read files. */
+    /** Expires tokens or reloads keys. Call once per second, on a thread that may read files. */
     void maintain();
+
+    /**
+     * Rejects all logins. Selected by an empty {@code --auth-token}, for clusters that use only client certificates.
+     */
+    static final class NoTokens implements Tokens {
+        @Override
+        public ApiError refusal() {
+            return ApiError.AUTH_FAILED;
+        }
+
+        @Override
+        public String newPrefix() {
+            return "";
+        }
+
+        @Override
+        public String issue(String user, long authRevision, String logged) {
+            throw new IllegalStateException("token authentication is disabled");
+        }
+
+        @Override
+        public @Nullable Caller caller(String token, long authRevision) {
+            return null;
+        }
+
+        @Override
+        public void maintain() {}
+    }
 }

@@ -23,11 +23,11 @@ final class CertificateMakerTest {
     Path directory;
 
     private static X509Certificate read(CertificateMaker.Pair pair) throws Exception {
-        return TlsPem.certificates("cert", Files.readString(pair.certificate())).getFirst();
+        return Pem.certificates(Files.readAllBytes(pair.certificate())).getFirst();
     }
 
     @Test
-    void it_is_for_the_hosts_asked_for_and_signed_by_itself() throws Exception {
+    void certificate_is_self_signed_and_valid_for_the_given_hosts() throws Exception {
         Path fixtures = directory.resolve("fixtures", "client");
         CertificateMaker.Pair pair =
                 CertificateMaker.provide(fixtures, List.of("localhost", "127.0.0.1", "::1"), NOW, 1);
@@ -41,21 +41,21 @@ final class CertificateMakerTest {
         for (String host : List.of("localhost", "127.0.0.1", "::1")) {
             assertThat(CertificateNames.isValidFor(made, host)).as(host).isTrue();
         }
-        assertThat(TlsPem.belongTogether(TlsPem.privateKey("key", Files.readString(pair.key())), made))
+        assertThat(TlsFiles.belongTogether(Pem.privateKey(Files.readAllBytes(pair.key()), null), made))
                 .isTrue();
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(pair.key())))
                 .isEqualTo("rw-------");
     }
 
     @Test
-    void one_that_is_there_stays() throws Exception {
+    void existing_certificate_is_kept() throws Exception {
         X509Certificate first = read(CertificateMaker.provide(directory, List.of("localhost"), NOW, 1));
         assertThat(read(CertificateMaker.provide(directory, List.of("other"), NOW, 1)))
                 .isEqualTo(first);
     }
 
     @Test
-    void it_may_be_valid_for_very_long() throws Exception {
+    void validity_can_extend_beyond_2050() throws Exception {
         X509Certificate made = read(CertificateMaker.provide(directory, List.of("localhost"), NOW, 292));
         assertThat(made.getNotAfter().toInstant()).isEqualTo(NOW.plus(Duration.ofDays(292 * 365)));
     }

@@ -41,12 +41,12 @@ final class CertificateNamesTest {
                 "CN=Zoë | Zoë",
                 "O=nobody | ''"
             })
-    void the_common_name_is_read_as_it_was_meant(String subject, String name) throws Exception {
+    void common_name_is_parsed_from_the_subject(String subject, String name) throws Exception {
         assertThat(CertificateNames.commonName(named(subject))).isEqualTo(name);
     }
 
     @Test
-    void a_connection_without_tls_has_no_name() {
+    void plaintext_connection_has_no_common_name() {
         assertThat(CertificateNames.commonName((javax.net.ssl.SSLSession) null)).isNull();
     }
 
@@ -64,11 +64,11 @@ final class CertificateNamesTest {
         "0:0:0:0:0:0:0:1, true",
         "common, false"
     })
-    void a_certificate_is_for_the_hosts_it_lists(String host, boolean valid) throws Exception {
+    void certificate_is_valid_only_for_its_alternative_names(String host, boolean valid) throws Exception {
         List<String> listed = List.of("etcd.example", "*.wild.example", "10.0.0.1", "::1");
-        String made = Files.readString(
+        byte[] pem = Files.readAllBytes(
                 CertificateMaker.provide(directory, listed, Instant.EPOCH, 1).certificate());
-        X509Certificate certificate = TlsPem.certificates("made", made).getFirst();
+        X509Certificate certificate = Pem.certificates(pem).getFirst();
         assertThat(CertificateNames.isValidFor(certificate, host)).isEqualTo(valid);
     }
 }

@@ -21,7 +21,7 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 
-/** Certificates for tests, the files that servers read them from, and clients that show them. */
+/** Creates certificates, CRLs and client TLS contexts for tests. */
 public final class Certificates {
     private static final char[] PASSWORD = "unused".toCharArray();
 
@@ -31,7 +31,7 @@ public final class Certificates {
         return authority(name, CertificateBuilder.Algorithm.ecp256);
     }
 
-    /** One with another kind of key. */
+    /** Creates a CA with the given key algorithm. */
     public static X509Bundle authority(String name, CertificateBuilder.Algorithm key) throws Exception {
         return new CertificateBuilder()
                 .subject("CN=" + name)
@@ -40,12 +40,12 @@ public final class Certificates {
                 .buildSelfSigned();
     }
 
-    /** For {@code localhost}. */
+    /** Issues a server certificate for {@code localhost}. */
     public static X509Bundle server(X509Bundle authority) throws Exception {
         return serverBuilder().buildIssuedBy(authority);
     }
 
-    /** For one address, as text, or one host. */
+    /** Issues a certificate for one IP address or DNS name. */
     public static X509Bundle of(X509Bundle authority, String place) throws Exception {
         CertificateBuilder builder =
                 new CertificateBuilder().subject("CN=" + place).ecp256();
@@ -81,7 +81,7 @@ public final class Certificates {
                 .ecp256();
     }
 
-    /** Puts text in the place of a file in one step. */
+    /** Replaces a file atomically. */
     public static Path write(Path file, String text) throws IOException {
         return write(file, text.getBytes(StandardCharsets.US_ASCII));
     }
@@ -92,7 +92,7 @@ public final class Certificates {
         return Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
     }
 
-    /** A list of revoked certificates, DER; nobody checks who signed it. */
+    /** Returns a DER-encoded CRL with a dummy signature, which the server does not verify. */
     public static byte[] revoking(X509Certificate... certificates) {
         byte[] algorithm = TlsDer.sequence(TlsDer.identifier("2a8648ce3d040302"));
         byte[] time = TlsDer.value(TlsDer.UTC_TIME, "250101000000Z".getBytes(StandardCharsets.US_ASCII));
@@ -109,7 +109,7 @@ public final class Certificates {
         return TlsDer.sequence(content, algorithm, TlsDer.value(TlsDer.BIT_STRING, new byte[] {0, 1}));
     }
 
-    /** A client that trusts an authority and shows a certificate, if there is one. */
+    /** Creates a client context that trusts the CA and presents the certificate, if not null. */
     public static SSLContext context(X509Certificate authority, @Nullable X509Bundle client) throws Exception {
         KeyStore trusted = KeyStore.getInstance("PKCS12");
         trusted.load(null, null);

@@ -55,7 +55,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.KeyValuePair;
 
-/** Who gets in at a port with TLS, over real sockets. The port answers with the client's common name. */
+/** Tests TLS handshakes over real sockets. The test server responds with the client's common name. */
 @Timeout(120)
 final class TlsEndpointTest {
     private static final Logger LOG = (Logger) LoggerFactory.getLogger(TlsEndpoint.class);
@@ -141,8 +141,8 @@ final class TlsEndpointTest {
     }
 
     /**
-     * The body of an answer; throws if the client is not let in, which with TLS 1.3 it notices only after it has
-     * written.
+     * Returns the response body, or throws if the client is rejected. With TLS 1.3 the client notices that only after
+     * it has written.
      */
     private String ask(@Nullable X509Bundle client, String protocol) throws Exception {
         var context = Certificates.context(authority.getCertificate(), client);
@@ -161,7 +161,7 @@ final class TlsEndpointTest {
                             .getBytes(StandardCharsets.US_ASCII));
             String answer = new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
             if (answer.isEmpty()) {
-                throw new IOException("no answer");
+                throw new IOException("no response");
             }
             return answer.substring(answer.indexOf("\r\n\r\n") + 4);
         }
@@ -181,14 +181,14 @@ final class TlsEndpointTest {
     }
 
     @Test
-    void without_an_authority_for_clients_anybody_gets_in_and_nobody_has_a_name() throws Exception {
+    void without_a_client_ca_all_clients_are_accepted_anonymously() throws Exception {
         serve();
         assertThat(ask(null)).isEqualTo("null");
         assertThat(ask(Certificates.client(authority, "alice"))).isEqualTo("null");
     }
 
     @Test
-    void with_an_authority_only_its_valid_certificates_get_in_and_their_common_name_is_known() throws Exception {
+    void with_a_client_ca_only_its_valid_certificates_are_accepted() throws Exception {
         flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         serve();
         X509Bundle alice = Certificates.client(authority, "alice");
@@ -202,7 +202,7 @@ final class TlsEndpointTest {
     }
 
     @Test
-    void a_client_that_comes_back_with_its_session_keeps_its_name() throws Exception {
+    void resumed_session_keeps_its_common_name() throws Exception {
         flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         serve();
         var context = Certificates.context(authority.getCertificate(), Certificates.client(authority, "alice"));
@@ -249,8 +249,8 @@ final class TlsEndpointTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"127.0.0.1", "localhost"})
-    @EnabledOnOs(OS.LINUX) // where 127.0.0.2 is a local address
-    void a_member_resumes_its_session_only_from_the_address_of_its_certificate(String name) throws Exception {
+    @EnabledOnOs(OS.LINUX) // 127.0.0.2 is a local address only on Linux
+    void peer_session_resumes_only_from_the_certificates_address(String name) throws Exception {
         X509Bundle own = Certificates.server(authority);
         flags.put("peer-key-file", file("key.pem", own.getPrivateKeyPEM()));
         flags.put("peer-cert-file", file("cert.pem", own.getCertificatePathPEM()));
@@ -270,7 +270,7 @@ final class TlsEndpointTest {
 
     @ParameterizedTest
     @CsvSource({"ecp256, TLS1.2", "ecp256, TLS1.3", "ed25519, TLS1.2", "ed25519, TLS1.3"})
-    void a_member_reconnects_to_one_whose_chain_has_an_intermediate(CertificateBuilder.Algorithm key, String version)
+    void peer_reconnects_when_the_chain_has_an_intermediate(CertificateBuilder.Algorithm key, String version)
             throws Exception {
         authority = Certificates.authority("ca", key);
         X509Bundle own = Certificates.server(intermediate().buildIssuedBy(authority));
@@ -295,7 +295,7 @@ final class TlsEndpointTest {
     }
 
     @Test
-    void keys_that_the_native_library_does_not_take_are_taken() throws Exception {
+    void keys_unsupported_by_the_native_library_use_the_jdk_provider() throws Exception {
         authority = new CertificateBuilder()
                 .subject("CN=ca")
                 .setIsCertificateAuthority(true)
@@ -325,7 +325,7 @@ final class TlsEndpointTest {
     }
 
     @Test
-    void revoked_certificates_are_refused_as_soon_as_the_list_says_so() throws Exception {
+    void revocation_takes_effect_when_the_crl_changes() throws Exception {
         X509Bundle alice = Certificates.client(authority, "alice");
         X509Bundle bob = Certificates.client(authority, "bob");
         Path list = Certificates.write(directory.resolve("crl"), Certificates.revoking(alice.getCertificate()));
@@ -337,11 +337,11 @@ final class TlsEndpointTest {
         assertThat(ask(bob, "TLSv1.2")).isEqualTo("bob");
         Certificates.write(list, Certificates.revoking(alice.getCertificate(), bob.getCertificate()));
         assertThatThrownBy(() -> ask(bob, "TLSv1.2")).isInstanceOf(IOException.class);
-        assertThat(log.take()).startsWith("read the changed TLS files");
+        assertThat(log.take()).startsWith("reloaded TLS files");
     }
 
     @Test
-    void a_certificate_must_be_for_an_allowed_host() throws Exception {
+    void client_certificate_must_match_an_allowed_hostname() throws Exception {
         flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         flags.put("client-cert-allowed-hostname", "carol.example,alice.example");
         serve();
@@ -350,25 +350,25 @@ final class TlsEndpointTest {
     }
 
     @Test
-    void a_new_certificate_serves_the_next_connection_and_a_broken_one_changes_nothing() throws Exception {
+    void changed_certificate_is_reloaded_and_an_invalid_one_is_ignored() throws Exception {
         serve();
         Files.writeString(directory.resolve("cert.pem"), "-----BEGIN CERTIFICATE-----\nMIIB");
         assertThat(ask(null)).isEqualTo("null");
         assertThat(ask(null)).isEqualTo("null");
-        assertThat(log.take()).startsWith("the changed TLS files cannot be used");
+        assertThat(log.take()).startsWith("failed to reload TLS files");
         X509Bundle old = authority;
         authority = Certificates.authority("new");
         writeCertificate(Certificates.server(authority));
         assertThat(ask(null)).isEqualTo("null");
-        assertThat(log.take()).as("told once").startsWith("read the changed TLS files");
+        assertThat(log.take()).as("the failure is logged only once").startsWith("reloaded TLS files");
         authority = old;
         assertThatThrownBy(() -> ask(null)).isInstanceOf(IOException.class);
     }
 
     @Test
-    void older_versions_of_tls_are_refused() throws Exception {
+    void tls_1_1_is_rejected() throws Exception {
         serve();
-        // A record of TLS 1.0 with a greeting of 1.1: random bytes, no session, one cipher suite, no compression.
+        // A TLS 1.1 ClientHello in a TLS 1.0 record: random bytes, no session, one cipher suite, no compression.
         byte[] hello = HexFormat.of().parseHex("160301002d" + "01000029" + "0302" + "07".repeat(32) + "000002c0090100");
         try (var socket = new Socket(address().getAddress(), address().getPort())) {
             socket.setSoTimeout(60_000);
@@ -380,7 +380,7 @@ final class TlsEndpointTest {
     }
 
     @Test
-    void a_plaintext_request_is_refused_and_not_repeated_in_the_log() throws Exception {
+    void plaintext_request_is_rejected_and_its_content_is_not_logged() throws Exception {
         serve();
         try (var socket = new Socket(address().getAddress(), address().getPort())) {
             socket.getOutputStream().write("GET /?secret HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
@@ -391,7 +391,7 @@ final class TlsEndpointTest {
     }
 
     @Test
-    void the_log_tells_which_host_a_refused_client_has_asked_for() throws Exception {
+    void rejection_is_logged_with_the_requested_server_name() throws Exception {
         flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         serve();
         for (String protocol : List.of("TLSv1.2", "TLSv1.3")) {
@@ -408,7 +408,7 @@ final class TlsEndpointTest {
     }
 
     @Test
-    void the_peer_port_tells_of_refusals_in_its_own_words() throws Exception {
+    void peer_listener_logs_its_own_rejection_message() throws Exception {
         writeCertificate(Certificates.server(authority));
         TlsEndpoint.open(config(), TlsEndpoint.Side.PEER)
                 .refused(new InetSocketAddress(InetAddress.getLoopbackAddress(), 1), "", new IOException("no"));
@@ -416,7 +416,7 @@ final class TlsEndpointTest {
     }
 
     @Test
-    void versions_and_cipher_suites_can_be_chosen() throws Exception {
+    void versions_and_cipher_suites_are_configurable() throws Exception {
         flags.put("tls-max-version", "TLS1.2");
         flags.put("cipher-suites", "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
         serve();
@@ -430,7 +430,7 @@ final class TlsEndpointTest {
     }
 
     @Test
-    void files_that_cannot_be_used_are_named() throws Exception {
+    void error_names_the_invalid_file() throws Exception {
         X509Bundle certificate = Certificates.server(authority);
         flags.put("cert-file", file("cert.pem", certificate.getCertificatePathPEM()));
         assertUnusable("KeyFile and CertFile must both be present[key: , cert: " + flags.get("cert-file") + "]");
@@ -439,10 +439,10 @@ final class TlsEndpointTest {
         flags.put("key-file", "nowhere");
         assertUnusable("open nowhere: no such file or directory");
         flags.put("key-file", flags.get("cert-file"));
-        assertUnusable(flags.get("cert-file") + " has no private key in PEM form that is not encrypted");
+        assertUnusable(flags.get("cert-file") + ": no unencrypted PEM private key found");
         flags.put("key-file", file("key.pem", certificate.getPrivateKeyPEM()));
         flags.put("trusted-ca-file", flags.get("key-file"));
-        assertUnusable(flags.get("key-file") + " has no certificate in PEM form");
+        assertUnusable(flags.get("key-file") + ": no PEM certificate found");
     }
 
     private void assertUnusable(String message) {

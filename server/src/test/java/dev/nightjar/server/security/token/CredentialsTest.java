@@ -28,13 +28,13 @@ class CredentialsTest {
                 "-, Bearer, Bearer",
                 "-, Basic b, Basic b"
             })
-    void the_token_header_comes_first_and_a_scheme_is_cut_off(
+    void token_header_takes_precedence_and_bearer_scheme_is_stripped(
             @Nullable String token, @Nullable String authorization, @Nullable String expected) {
         assertThat(Credentials.token(token, authorization)).isEqualTo(expected);
     }
 
     @Test
-    void a_fingerprint_does_not_tell_the_token() {
+    void fingerprint_is_a_truncated_sha256() {
         assertThat(Credentials.fingerprint("abc")).isEqualTo("ba7816bf8f01");
     }
 }

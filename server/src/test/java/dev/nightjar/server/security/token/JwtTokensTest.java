@@ -49,7 +49,7 @@ class JwtTokensTest {
 
     @ParameterizedTest
     @EnumSource
-    void a_token_is_good_until_it_runs_out(JwtAlgorithm algorithm) throws IOException, ConfigException {
+    void token_is_valid_until_it_expires(JwtAlgorithm algorithm) throws IOException, ConfigException {
         Tokens tokens = signing(algorithm);
         assertThat(tokens.refusal()).isNull();
         assertThat(tokens.newPrefix()).isEmpty();
@@ -66,7 +66,7 @@ class JwtTokensTest {
 
     @ParameterizedTest
     @EnumSource
-    void what_is_signed_but_does_not_say_who_and_since_when_is_refused(JwtAlgorithm algorithm) throws Exception {
+    void signed_token_with_missing_or_invalid_claims_is_rejected(JwtAlgorithm algorithm) throws Exception {
         Tokens tokens = signing(algorithm);
         long now = clock.instant().getEpochSecond();
         for (String good : List.of(
@@ -99,7 +99,7 @@ class JwtTokensTest {
 
     @ParameterizedTest
     @EnumSource
-    void what_is_not_signed_as_configured_is_refused(JwtAlgorithm algorithm) throws Exception {
+    void token_not_signed_with_the_configured_algorithm_is_rejected(JwtAlgorithm algorithm) throws Exception {
         Tokens tokens = signing(algorithm);
         String claims = "{'username':'root','revision':7}";
         String good = sign(algorithm, algorithm.label(), claims);
@@ -132,7 +132,7 @@ class JwtTokensTest {
 
     @ParameterizedTest
     @EnumSource(names = {"HS256", "RS256", "PS256", "ES256", "EDDSA"})
-    void no_change_of_a_good_token_is_good(JwtAlgorithm algorithm) throws IOException, ConfigException {
+    void modified_token_is_rejected(JwtAlgorithm algorithm) throws IOException, ConfigException {
         Tokens tokens = signing(algorithm);
         char[] token = tokens.issue("u", 7, "").toCharArray();
         assertThat(tokens.caller(new String(token) + "=", 9)).isNull();
@@ -141,7 +141,7 @@ class JwtTokensTest {
         Random random = new Random(seed);
         for (int i = 0; i < 500; i++) {
             char[] changed = token.clone();
-            // The last character has bits that mean nothing.
+            // The last character has unused bits.
             changed[random.nextInt(token.length - 1)] = (char) random.nextInt(' ', 0x7f);
             if (!new String(changed).equals(new String(token))) {
                 assertThat(tokens.caller(new String(changed), 9))
@@ -152,7 +152,7 @@ class JwtTokensTest {
     }
 
     @Test
-    void a_public_key_is_no_secret() throws Exception {
+    void public_key_is_not_accepted_as_an_hmac_secret() throws Exception {
         KeyPair pair = KeyFiles.pair(Family.RSA);
         Path file = new KeyFiles(directory)
                 .write("pub-key", "PUBLIC KEY", pair.getPublic().getEncoded());
@@ -164,7 +164,7 @@ class JwtTokensTest {
     }
 
     @Test
-    void with_a_public_key_alone_tokens_of_others_are_taken_but_none_given() throws Exception {
+    void public_key_alone_verifies_tokens_but_cannot_issue_them() throws Exception {
         KeyFiles files = new KeyFiles(directory);
         KeyPair pair = KeyFiles.pair(Family.P256);
         Path file = files.write("pub-key", "PUBLIC KEY", pair.getPublic().getEncoded());
@@ -174,9 +174,9 @@ class JwtTokensTest {
                 .isEqualTo(new Caller("u", 7));
     }
 
-    /** Made by etcd 3.7.3 with keys that are gone, to last for a century. */
+    /** The tokens were issued by etcd 3.7.3 with a TTL of 100 years; the private keys were discarded. */
     @Test
-    void tokens_of_etcd_are_taken() throws IOException, ConfigException {
+    void tokens_issued_by_etcd_are_accepted() throws IOException, ConfigException {
         List<String> recorded = Files.readAllLines(RECORDED.resolve("tokens.txt"));
         assertThat(recorded).hasSize(JwtAlgorithm.values().length);
         for (String line : recorded) {
@@ -195,7 +195,7 @@ class JwtTokensTest {
     }
 
     @Test
-    void keys_are_read_again_when_they_change() throws IOException, ConfigException {
+    void keys_are_reloaded_when_the_files_change() throws IOException, ConfigException {
         KeyFiles files = new KeyFiles(directory);
         Tokens tokens = signing(JwtAlgorithm.ES256);
         String old = tokens.issue("u", 7, "");
@@ -222,7 +222,7 @@ class JwtTokensTest {
     }
 
     @Test
-    void more_good_tokens_than_are_remembered_stay_good() throws IOException, ConfigException {
+    void tokens_stay_valid_after_the_cache_overflows() throws IOException, ConfigException {
         Tokens tokens = signing(JwtAlgorithm.HS256);
         String first = tokens.issue("u", 0, "");
         for (int i = 0; i <= JwtTokens.MOST_KNOWN; i++) {

@@ -20,7 +20,7 @@ import java.util.Base64;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Files with fresh keys, named as the options of {@code --auth-token}. */
+/** Writes key files for the options of {@code --auth-token}. */
 final class KeyFiles {
     private static final Map<Family, KeyPair> PAIRS = new ConcurrentHashMap<>();
     static final String SECRET = "not long";
@@ -31,7 +31,7 @@ final class KeyFiles {
         this.directory = directory;
     }
 
-    /** One pair for each kind in all tests, since RSA takes its time. */
+    /** Returns a key pair shared by all tests, because generating RSA keys is slow. */
     static KeyPair pair(Family family) {
         return PAIRS.computeIfAbsent(family, KeyFiles::newPair);
     }
@@ -43,7 +43,7 @@ final class KeyFiles {
                         case RSA -> "RSA";
                         case P256, P384, P521 -> "EC";
                         case ED25519 -> "Ed25519";
-                        case SECRET -> throw new IllegalArgumentException("a secret is no pair");
+                        case SECRET -> throw new IllegalArgumentException("a secret has no key pair");
                     });
             switch (family) {
                 case P256 -> generator.initialize(new ECGenParameterSpec("secp256r1"));
@@ -57,7 +57,7 @@ final class KeyFiles {
         }
     }
 
-    /** Writes what an algorithm needs to sign, and returns the flag's value. */
+    /** Writes the signing key for an algorithm and returns the value for {@code --auth-token}. */
     String forSigning(JwtAlgorithm algorithm) throws IOException {
         Path file = algorithm.family() == Family.SECRET
                 ? write("priv-key", SECRET.getBytes(ISO_8859_1))
@@ -82,7 +82,7 @@ final class KeyFiles {
                 + "-----\n";
     }
 
-    /** The key inside PKCS #8, which is all that older files have: the first list in it that goes up to the end. */
+    /** Extracts the PKCS #1 or SEC 1 key from a PKCS #8 encoding: the first inner sequence that extends to the end. */
     static byte[] inner(byte[] encoded) {
         for (int start = 1; start < encoded.length; start++) {
             int first = encoded[start + 1] & 0xff;
@@ -95,6 +95,6 @@ final class KeyFiles {
                 }
             }
         }
-        throw new AssertionError("no key inside");
+        throw new AssertionError("no inner key found");
     }
 }

@@ -8,7 +8,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 
-/** A clock that a test moves; one thread. */
+/** A manually advanced clock. Not thread-safe. */
 final class ManualClock implements InstantSource {
     private Instant now = Instant.ofEpochSecond(1_800_000_000);
 
@@ -21,7 +21,7 @@ final class ManualClock implements InstantSource {
         return now;
     }
 
-    /** As {@link System#nanoTime}: from any point on, so it may well be below zero. */
+    /** Has an arbitrary origin and can be negative, like {@link System#nanoTime}. */
     long nanoTime() {
         return Duration.between(Instant.ofEpochSecond(1_800_000_100), now).toNanos();
     }

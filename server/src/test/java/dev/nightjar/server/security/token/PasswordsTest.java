@@ -13,6 +13,7 @@ import dev.nightjar.api.etcdserverpb.AuthUserChangePasswordRequest;
 import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.auth.AuthRegistry;
+import dev.nightjar.core.auth.LoginObserver;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.TestStore;
 import java.io.IOException;
@@ -44,7 +45,7 @@ class PasswordsTest {
     @BeforeEach
     void open() throws IOException {
         store = TestStore.open(directory);
-        auth = new AuthRegistry(store);
+        auth = new AuthRegistry(store, LoginObserver.NONE);
         add("root", "root's");
         auth.grantRole("root", "root");
         auth.enable();
@@ -92,7 +93,7 @@ class PasswordsTest {
     }
 
     @Test
-    void a_queued_login_keeps_little_of_a_large_request() {
+    void trimmed_login_request_is_small() {
         AuthenticateRequest large = login("n".repeat(1 << 20), "p".repeat(1 << 20));
         assertThat(Passwords.trim(auth.view(), large).getSerializedSize()).isLessThan(100);
     }
@@ -119,7 +120,7 @@ class PasswordsTest {
                 "nul\0in it",
                 "72-72-72-72-72-72-72-72-72-72-72-72-72-72-72-72-72-72-72-72-72-72-72-72-"
             })
-    void a_password_is_taken_again_and_no_other(String password) {
+    void only_the_correct_password_is_accepted(String password) {
         add("u", password);
         assertThat(new String(auth.view().passwordHash("u"), UTF_8))
                 .startsWith("$2a$04$")
@@ -130,7 +131,7 @@ class PasswordsTest {
     }
 
     @Test
-    void a_password_of_more_than_72_bytes_is_refused() {
+    void password_of_more_than_72_bytes_is_rejected() {
         add("u", "é".repeat(36) + "x");
         change("root", "x".repeat(73), "");
         assertThat(refused).containsExactly(ApiError.PASSWORD_TOO_LONG, ApiError.PASSWORD_TOO_LONG);
@@ -138,8 +139,8 @@ class PasswordsTest {
     }
 
     @Test
-    void a_hash_may_come_from_the_client_in_place_of_a_password() {
-        // A vector that implementations of bcrypt share.
+    void client_can_supply_a_hash_instead_of_a_password() {
+        // A standard bcrypt test vector.
         String hash = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW";
         change("root", "", Base64.getEncoder().encodeToString(hash.getBytes(UTF_8)));
         assertThat(accepts("root", "U*U")).isTrue();
@@ -163,14 +164,14 @@ class PasswordsTest {
                 "$2a$05$CCCC*CCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW",
                 "$9a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW"
             })
-    void what_a_client_sent_as_hash_but_is_none_fits_no_password(String hash) {
+    void malformed_hash_matches_no_password(String hash) {
         change("root", "", Base64.getEncoder().encodeToString(hash.getBytes(UTF_8)));
         assertThat(accepts("root", "U*U")).isFalse();
         assertThat(refused).containsExactly(ApiError.AUTH_FAILED);
     }
 
     @Test
-    void a_user_without_password_cannot_log_in_with_one() {
+    void no_password_user_cannot_log_in_with_a_password() {
         passwords.hash(
                 AuthUserAddRequest.newBuilder()
                         .setName("n")
@@ -185,7 +186,7 @@ class PasswordsTest {
     }
 
     @Test
-    void an_unknown_user_makes_as_much_work_as_a_wrong_password() {
+    void unknown_user_costs_as_much_as_a_wrong_password() {
         List<Runnable> work = new ArrayList<>();
         Passwords later = new Passwords(COST, SecureRandom::new, work::add);
         later.check(auth.view(), login("nobody", "x"), () -> false, () -> {}, refused::add);
@@ -196,14 +197,14 @@ class PasswordsTest {
     }
 
     @Test
-    void nothing_is_compared_while_authentication_is_off() {
+    void login_fails_while_auth_is_disabled() {
         auth.disable();
         assertThat(accepts("root", "root's")).isFalse();
         assertThat(refused).containsExactly(ApiError.AUTH_NOT_ENABLED);
     }
 
     @Test
-    void a_password_is_not_compared_for_a_client_that_has_gone() {
+    void password_is_not_verified_for_a_cancelled_call() {
         List<Runnable> work = new ArrayList<>();
         AtomicBoolean gone = new AtomicBoolean();
         Passwords later = new Passwords(COST, SecureRandom::new, work::add);
@@ -214,7 +215,7 @@ class PasswordsTest {
     }
 
     @Test
-    void who_comes_while_the_workers_are_busy_is_told_at_once() {
+    void request_is_rejected_when_the_worker_queue_is_full() {
         Passwords busy = new Passwords(COST, SecureRandom::new, _ -> {
             throw new RejectedExecutionException();
         });

@@ -20,7 +20,7 @@ class SimpleTokensTest {
     private final SimpleTokens tokens = new SimpleTokens(SecureRandom::new, clock::nanoTime, LIFE);
 
     @Test
-    void a_login_gives_sixteen_random_letters_and_its_place_in_the_log() {
+    void token_is_sixteen_random_letters_and_the_log_index() {
         assertThat(tokens.refusal()).isNull();
         Set<String> prefixes = new HashSet<>();
         for (int i = 0; i < 1000; i++) {
@@ -36,7 +36,7 @@ class SimpleTokensTest {
     }
 
     @Test
-    void each_use_starts_the_life_anew() {
+    void each_use_resets_the_ttl() {
         tokens.loggedIn("u", "t.1");
         for (int i = 0; i < 3; i++) {
             clock.advance(LIFE);
@@ -48,7 +48,7 @@ class SimpleTokensTest {
     }
 
     @Test
-    void what_has_run_out_is_forgotten() {
+    void expired_tokens_are_removed() {
         tokens.loggedIn("u", "old.1");
         clock.advance(LIFE);
         tokens.loggedIn("u", "new.2");
@@ -60,7 +60,7 @@ class SimpleTokensTest {
     }
 
     @Test
-    void tokens_end_with_the_user_or_with_authentication() {
+    void tokens_are_invalidated_per_user_or_all_at_once() {
         tokens.loggedIn("u", "a.1");
         tokens.loggedIn("u", "b.2");
         tokens.loggedIn("v", "c.3");
@@ -73,7 +73,7 @@ class SimpleTokensTest {
     }
 
     @Test
-    void beyond_the_limit_the_one_without_use_for_longest_ends() {
+    void least_recently_used_token_is_evicted_at_the_limit() {
         for (int i = 0; i < SimpleTokens.MOST_TOKENS; i++) {
             tokens.loggedIn("u", "t." + i);
             clock.advance(Duration.ofNanos(1));

@@ -30,7 +30,7 @@ class TokensTest {
     }
 
     @Test
-    void simple_tokens_live_as_long_as_the_flag_says() throws ConfigException {
+    void simple_tokens_expire_after_the_configured_ttl() throws ConfigException {
         Tokens tokens = open("simple");
         tokens.loggedIn("u", "t.1");
         clock.advance(Duration.ofSeconds(2));
@@ -40,7 +40,7 @@ class TokensTest {
     }
 
     @Test
-    void without_a_kind_nobody_can_log_in() throws ConfigException {
+    void empty_token_type_disables_logins() throws ConfigException {
         Tokens tokens = open("");
         assertThat(tokens.refusal()).isEqualTo(ApiError.AUTH_FAILED);
         tokens.loggedIn("u", "t.1");
@@ -62,20 +62,20 @@ class TokensTest {
                 "jwt,sign-method=HS256,priv-key=no such file",
                 "jwt,sign-method=HS256,priv-key=pom.xml,ttl=5"
             })
-    void options_that_make_no_sense_end_the_start(String flag) {
+    void invalid_options_fail_startup(String flag) {
         assertThatThrownBy(() -> open(flag))
                 .isInstanceOf(ConfigException.class)
                 .hasMessage("auth: invalid auth options");
     }
 
     @Test
-    void unknown_options_are_let_through() throws ConfigException {
+    void unknown_options_are_ignored() throws ConfigException {
         assertThat(open("simple,a=b")).isInstanceOf(SimpleTokens.class);
         assertThat(open("jwt,a=b,sign-method=HS256,priv-key=pom.xml,ttl=1h")).isInstanceOf(JwtTokens.class);
     }
 
     @Test
-    void keys_that_are_missing_or_unfit_end_the_start(@TempDir Path directory) throws IOException {
+    void missing_or_invalid_keys_fail_startup(@TempDir Path directory) throws IOException {
         KeyFiles files = new KeyFiles(directory);
         Path own = files.write(
                 "own", "PRIVATE KEY", KeyFiles.pair(Family.P256).getPrivate().getEncoded());

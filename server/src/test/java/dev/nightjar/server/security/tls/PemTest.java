@@ -8,6 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.math.BigInteger;
+import java.nio.charset.StandardCharsets;
+import java.security.GeneralSecurityException;
+import java.security.InvalidKeyException;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
 import java.security.PrivateKey;
@@ -18,19 +21,20 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-final class TlsPemTest {
+final class PemTest {
     private static KeyPair elliptic(String curve) throws Exception {
         KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
         generator.initialize(new ECGenParameterSpec(curve));
         return generator.generateKeyPair();
     }
 
-    private static PrivateKey read(String form, byte[] key) throws TlsFilesException {
-        return TlsPem.privateKey("file", "what others wrote before\n" + TlsPem.encode(form, key) + "and after");
+    private static PrivateKey read(String form, byte[] key) throws GeneralSecurityException {
+        String pem = "leading text\n" + Pem.encode(form, key) + "trailing text";
+        return Pem.privateKey(pem.getBytes(StandardCharsets.US_ASCII), null);
     }
 
     @Test
-    void a_key_in_javas_own_form() throws Exception {
+    void pkcs8_key_is_parsed() throws Exception {
         for (String kind : new String[] {"RSA", "EC", "Ed25519"}) {
             PrivateKey key =
                     KeyPairGenerator.getInstance(kind).generateKeyPair().getPrivate();
@@ -39,7 +43,7 @@ final class TlsPemTest {
     }
 
     @Test
-    void an_rsa_key_in_its_old_form() throws Exception {
+    void pkcs1_rsa_key_is_parsed() throws Exception {
         var key = (RSAPrivateCrtKey)
                 KeyPairGenerator.getInstance("RSA").generateKeyPair().getPrivate();
         byte[] old = TlsDer.sequence(
@@ -57,7 +61,7 @@ final class TlsPemTest {
 
     @ParameterizedTest
     @CsvSource({"secp256r1, 2a8648ce3d030107, 32", "secp384r1, 2b81040022, 48", "secp521r1, 2b81040023, 66"})
-    void an_elliptic_key_in_its_old_form(String curve, String identifier, int bytes) throws Exception {
+    void sec1_ec_key_is_parsed(String curve, String identifier, int bytes) throws Exception {
         KeyPair pair = elliptic(curve);
         BigInteger secret = ((ECPrivateKey) pair.getPrivate()).getS();
         byte[] number = new byte[bytes];
@@ -72,12 +76,12 @@ final class TlsPemTest {
     }
 
     @Test
-    void what_is_no_key_is_refused_with_the_files_name() {
+    void malformed_or_missing_key_is_rejected() {
         assertThatThrownBy(() -> read("EC PRIVATE KEY", new byte[] {0x30, 3, 2, 1}))
-                .isInstanceOf(TlsFilesException.class)
-                .hasMessageStartingWith("file has a private key that cannot be read");
+                .isInstanceOf(InvalidKeyException.class)
+                .hasMessageStartingWith("malformed or encrypted private key");
         assertThatThrownBy(() -> read("CERTIFICATE", new byte[] {0x30, 0}))
-                .isInstanceOf(TlsFilesException.class)
-                .hasMessageStartingWith("file has no private key");
+                .isInstanceOf(InvalidKeyException.class)
+                .hasMessageStartingWith("no unencrypted PEM private key");
     }
 }

@@ -21,37 +21,38 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-class PemKeysTest {
+class JwtKeysTest {
     private static byte[] pem(String label, byte[] content) {
         return KeyFiles.pem(label, content).getBytes(ISO_8859_1);
     }
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "SECRET")
-    void both_halves_are_read(Family family) throws GeneralSecurityException {
+    void private_and_public_keys_are_parsed(Family family) throws GeneralSecurityException {
         KeyPair pair = KeyFiles.pair(family);
-        assertThat(PemKeys.privateKey(
+        assertThat(JwtKeys.parsePrivateKey(
                         family, pem("PRIVATE KEY", pair.getPrivate().getEncoded())))
                 .isEqualTo(pair.getPrivate());
-        assertThat(PemKeys.publicKey(family, pem("PUBLIC KEY", pair.getPublic().getEncoded())))
+        assertThat(JwtKeys.parsePublicKey(
+                        family, pem("PUBLIC KEY", pair.getPublic().getEncoded())))
                 .isEqualTo(pair.getPublic());
     }
 
     @ParameterizedTest
     @EnumSource(names = {"RSA", "P256", "P384", "P521"})
-    void older_forms_of_private_keys_are_read(Family family) throws GeneralSecurityException {
+    void pkcs1_and_sec1_private_keys_are_parsed(Family family) throws GeneralSecurityException {
         KeyPair pair = KeyFiles.pair(family);
         byte[] inner = KeyFiles.inner(pair.getPrivate().getEncoded());
         String label = family == Family.RSA ? "RSA PRIVATE KEY" : "EC PRIVATE KEY";
         byte[] file = ("-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n"
                         + KeyFiles.pem(label, inner))
                 .getBytes(ISO_8859_1);
-        assertThat(PemKeys.privateKey(family, file)).isEqualTo(pair.getPrivate());
+        assertThat(JwtKeys.parsePrivateKey(family, file)).isEqualTo(pair.getPrivate());
     }
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "SECRET")
-    void the_public_half_is_found_from_the_private_one(Family family) throws GeneralSecurityException {
+    void public_key_is_derived_from_the_private_key(Family family) throws GeneralSecurityException {
         JwtAlgorithm algorithm = switch (family) {
             case RSA -> JwtAlgorithm.PS256;
             case P256 -> JwtAlgorithm.ES256;
@@ -60,15 +61,15 @@ class PemKeysTest {
             case ED25519 -> JwtAlgorithm.EDDSA;
             case SECRET -> throw new AssertionError();
         };
-        // Both roots come up: each is right for half of the keys.
+        // Ten keys exercise both square roots, each of which is correct for half of the keys.
         for (int i = 0; i < (family == Family.RSA ? 1 : 10); i++) {
             KeyPair pair = family == Family.RSA ? KeyFiles.pair(family) : KeyFiles.newPair(family);
-            assertThat(PublicHalf.of(algorithm, pair.getPrivate())).isEqualTo(pair.getPublic());
+            assertThat(JwtKeys.derivePublicKey(algorithm, pair.getPrivate())).isEqualTo(pair.getPublic());
         }
     }
 
     @Test
-    void a_certificate_stands_for_its_key(@TempDir Path directory)
+    void public_key_is_read_from_a_certificate(@TempDir Path directory)
             throws IOException, InterruptedException, GeneralSecurityException {
         Path file = directory.resolve("store.p12");
         Process keytool = new ProcessBuilder(
@@ -98,21 +99,24 @@ class PemKeysTest {
             store.load(in, "changeit".toCharArray());
         }
         var certificate = store.getCertificate("a");
-        assertThat(PemKeys.publicKey(Family.P256, pem("CERTIFICATE", certificate.getEncoded())))
+        assertThat(JwtKeys.parsePublicKey(Family.P256, pem("CERTIFICATE", certificate.getEncoded())))
                 .isEqualTo(certificate.getPublicKey());
     }
 
     @Test
-    void what_is_no_such_key_is_refused() {
+    void key_of_the_wrong_type_is_rejected() {
         KeyPair pair = KeyFiles.pair(Family.P256);
         byte[] own = pem("PRIVATE KEY", pair.getPrivate().getEncoded());
         byte[] other = pem("PUBLIC KEY", pair.getPublic().getEncoded());
-        assertThatThrownBy(() -> PemKeys.privateKey(Family.P384, own)).isInstanceOf(GeneralSecurityException.class);
-        assertThatThrownBy(() -> PemKeys.privateKey(Family.RSA, own)).isInstanceOf(GeneralSecurityException.class);
-        assertThatThrownBy(() -> PemKeys.privateKey(Family.P256, other)).isInstanceOf(GeneralSecurityException.class);
-        assertThatThrownBy(() -> PemKeys.publicKey(Family.P384, other)).isInstanceOf(GeneralSecurityException.class);
-        assertThatThrownBy(() -> PemKeys.publicKey(Family.P256, own)).isInstanceOf(GeneralSecurityException.class);
-        assertThatThrownBy(() -> PemKeys.publicKey(Family.P256, "text".getBytes(ISO_8859_1)))
+        assertThatThrownBy(() -> JwtKeys.parsePrivateKey(Family.P384, own))
+                .isInstanceOf(GeneralSecurityException.class);
+        assertThatThrownBy(() -> JwtKeys.parsePrivateKey(Family.RSA, own)).isInstanceOf(GeneralSecurityException.class);
+        assertThatThrownBy(() -> JwtKeys.parsePrivateKey(Family.P256, other))
+                .isInstanceOf(GeneralSecurityException.class);
+        assertThatThrownBy(() -> JwtKeys.parsePublicKey(Family.P384, other))
+                .isInstanceOf(GeneralSecurityException.class);
+        assertThatThrownBy(() -> JwtKeys.parsePublicKey(Family.P256, own)).isInstanceOf(GeneralSecurityException.class);
+        assertThatThrownBy(() -> JwtKeys.parsePublicKey(Family.P256, "text".getBytes(ISO_8859_1)))
                 .isInstanceOf(GeneralSecurityException.class);
     }
 }

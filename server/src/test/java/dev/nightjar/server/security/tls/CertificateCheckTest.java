@@ -11,8 +11,8 @@ import io.netty.pkitesting.X509Bundle;
 import java.security.cert.X509Certificate;
 import org.junit.jupiter.api.Test;
 
-/** Names that lead nowhere end in {@code .invalid}, which is kept free for that. */
-class HolderAddressTest {
+/** Unresolvable names use the reserved top-level domain {@code .invalid}. */
+class CertificateCheckTest {
     private final X509Bundle authority = authority();
 
     private static X509Bundle authority() {
@@ -28,28 +28,30 @@ class HolderAddressTest {
     }
 
     @Test
-    void a_certificate_is_for_the_addresses_that_it_lists() throws Exception {
-        assertThat(HolderAddress.problem(certificate("127.0.0.1"), "127.0.0.1")).isNull();
-        assertThat(HolderAddress.problem(certificate("127.0.0.1"), "10.0.0.5"))
+    void peer_address_must_be_a_listed_ip_address() throws Exception {
+        assertThat(CertificateCheck.problem(certificate("127.0.0.1"), "127.0.0.1"))
+                .isNull();
+        assertThat(CertificateCheck.problem(certificate("127.0.0.1"), "10.0.0.5"))
                 .isEqualTo("x509: certificate is valid for 127.0.0.1, not 10.0.0.5");
     }
 
     @Test
-    void and_for_those_to_which_its_names_lead() throws Exception {
-        assertThat(HolderAddress.problem(certificate("localhost"), "127.0.0.1")).isNull();
-        assertThat(HolderAddress.problem(certificate("localhost"), "10.0.0.5"))
+    void peer_address_can_match_through_dns() throws Exception {
+        assertThat(CertificateCheck.problem(certificate("localhost"), "127.0.0.1"))
+                .isNull();
+        assertThat(CertificateCheck.problem(certificate("localhost"), "10.0.0.5"))
                 .isEqualTo("tls: \"10.0.0.5\" does not match any of DNSNames [\"localhost\"]");
-        assertThat(HolderAddress.problem(certificate("member.invalid"), "127.0.0.1"))
+        assertThat(CertificateCheck.problem(certificate("member.invalid"), "127.0.0.1"))
                 .isEqualTo("tls: \"127.0.0.1\" does not match any of DNSNames [\"member.invalid\"]");
     }
 
     @Test
-    void one_that_lists_nothing_is_for_all() throws Exception {
+    void certificate_without_alternative_names_matches_any_address() throws Exception {
         X509Certificate bare = new CertificateBuilder()
                 .subject("CN=member")
                 .ecp256()
                 .buildIssuedBy(authority)
                 .getCertificate();
-        assertThat(HolderAddress.problem(bare, "10.0.0.5")).isNull();
+        assertThat(CertificateCheck.problem(bare, "10.0.0.5")).isNull();
     }
 }
