@@ -19,12 +19,15 @@ import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Serves the paths below {@code /v3/}, each a call of a gRPC method. Immutable; called on event loops. */
+/**
+ * Serves the paths under {@code /v3/} by translating each HTTP request into a call of a gRPC handler. Immutable; called
+ * on event loops.
+ */
 public final class Gateway implements HttpHandler {
 
     private static final String PREFIX = "/v3/";
 
-    /** Early clients use it; the rest of the path is the same. */
+    /** An alias of {@link #PREFIX} for older clients. */
     private static final String OLD_PREFIX = "/v3beta/";
 
     private static final String OPEN_API = "/v3/openapi.json";
@@ -41,11 +44,14 @@ public final class Gateway implements HttpHandler {
     private final BooleanSupplier authEnabled;
 
     /**
-     * @param handlers by full method name; the same that serve gRPC
-     * @param observer counts calls as if they came by gRPC
-     * @param maxMessageBytes largest request as a message
-     * @param conversions where long messages become JSON, and JSON long messages; a call has two tasks there at most
-     * @param authEnabled whether handlers may refuse callers; if so, they are asked before any JSON is parsed
+     * Creates a gateway.
+     *
+     * @param handlers the gRPC handlers, by full method name
+     * @param observer records gateway calls like gRPC calls
+     * @param maxMessageBytes the maximum size of a request, as protobuf
+     * @param conversions converts large messages to and from JSON; each call has at most two tasks on it
+     * @param authEnabled whether authentication is enabled; if so, the handler can reject a call before any JSON is
+     *     parsed
      */
     public Gateway(
             Map<String, RawHandler> handlers,
@@ -68,7 +74,7 @@ public final class Gateway implements HttpHandler {
             exchange.respond(200, "application/json", OpenApi.TEXT.getBytes(StandardCharsets.UTF_8), Map.of());
             return;
         }
-        MethodDescriptor<?, ?> method = MethodPaths.ALL.get(path);
+        MethodDescriptor<?, ?> method = Target.ALL.get(path);
         if (method == null) {
             refuse(exchange, NOT_FOUND);
         } else if (exchange.method().equals("POST") || exchange.wantsWebSocket()) {
@@ -108,7 +114,7 @@ public final class Gateway implements HttpHandler {
         });
     }
 
-    /** What of the request's headers is the call's metadata. */
+    /** Extracts the gRPC metadata from the HTTP headers. */
     private static Http2Headers metadata(HttpExchange exchange) {
         Http2Headers metadata = new DefaultHttp2Headers(false);
         exchange.eachHeader((name, value) -> {
@@ -125,14 +131,14 @@ public final class Gateway implements HttpHandler {
         return metadata;
     }
 
-    /** A page in a browser can give a WebSocket no headers but the names of protocols: {@code Bearer, TOKEN}. */
+    /** Browsers cannot set headers on a WebSocket, so they pass the token as a subprotocol: {@code Bearer, TOKEN}. */
     private static @Nullable String socketToken(@Nullable String protocols) {
         String[] names = protocols == null ? new String[0] : protocols.split(",", -1);
         return names.length == 2 && names[0].strip().equals(BEARER) ? names[1].strip() : null;
     }
 
     private static void refuse(HttpExchange exchange, Status status) {
-        byte[] body = HttpErrors.body(status).toString().getBytes(StandardCharsets.UTF_8);
-        exchange.respond(HttpErrors.http(status.getCode()), "application/json", body, Map.of());
+        byte[] body = JsonOutput.errorBody(status).toString().getBytes(StandardCharsets.UTF_8);
+        exchange.respond(JsonOutput.httpStatus(status.getCode()), "application/json", body, Map.of());
     }
 }

@@ -10,23 +10,25 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.WireFormat;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
 import java.util.ArrayDeque;
 import java.util.Base64;
 import java.util.Objects;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Turns the messages of an answer into JSON as their bytes come, so that neither a message nor a value has to be in
- * memory as a whole. One call's; used by one thread at a time.
+ * Converts serialized protobuf responses to JSON incrementally, so that neither a message nor a value has to fit in
+ * memory. Not thread-safe.
  *
- * <p>Messages come with their length before them, as gRPC sends them, cut anywhere:
+ * <p>The input is a stream of gRPC length-prefixed messages, split at arbitrary points:
  *
  * <pre>
  *   header kv kv k½   →   {"header":{…},"kvs":[{…},{…},{"key":"YW
- *          ½v count   →                                          Jj"}],"count":"3"}
+ *   ½v count          →   Jj"}],"count":"3"}
  * </pre>
  *
- * <p>It knows the kinds of fields that the API's answers have: a number, or something with its length before it.
+ * <p>Only the wire types that occur in etcd's responses are supported: varint and length-delimited.
  */
 final class JsonAnswer {
 
@@ -34,32 +36,32 @@ final class JsonAnswer {
 
     private static final Base64.Encoder BASE64 = Base64.getEncoder();
 
-    /** So many bytes are whole characters in base64. */
+    /** Base64 encodes groups of three bytes without padding. */
     private static final int BASE64_BYTES = 3;
 
     private final Descriptor type;
     private final String before;
     private final String after;
 
-    /** The message under way and those within it, the innermost first. */
+    /** The messages being converted, innermost first. */
     private final ArrayDeque<Part> open = new ArrayDeque<>();
 
-    /** The text or bytes under way. */
+    /** The string or bytes field being converted. */
     private @Nullable FieldDescriptor text;
 
-    /** What is to come of it. */
+    /** The bytes of that field that are still to be converted. */
     private long textBytes;
 
-    /** A message of which something is to come. */
+    /** The state of a partially converted message. */
     private static final class Part {
         private final Descriptor type;
 
-        /** Without what is to come of its last field. */
+        /** Excludes the rest of the current field. */
         private long missingBytes;
 
         private boolean begun;
 
-        /** The field whose list has not ended. */
+        /** The repeated field whose JSON array is open. */
         private @Nullable FieldDescriptor list;
 
         Part(Descriptor type, long bytes) {
@@ -68,22 +70,14 @@ final class JsonAnswer {
         }
     }
 
-    /**
-     * @param type of the answer's messages
-     * @param before text before each message
-     * @param after text behind each message
-     */
+    /** Creates an encoder that writes each message of the given type between {@code before} and {@code after}. */
     JsonAnswer(Descriptor type, String before, String after) {
         this.type = type;
         this.before = before;
         this.after = after;
     }
 
-    /**
-     * Writes what can be written by now.
-     *
-     * @param in the answer's next bytes; the last few are left in it if they are the beginning of something
-     */
+    /** Converts as much input as possible. An incomplete prefix, field header or base64 group is left in {@code in}. */
     void write(ByteBuf in, ByteBuf out) {
         boolean ended;
         do {
@@ -91,7 +85,7 @@ final class JsonAnswer {
         } while (ended);
     }
 
-    /** Like {@link #write}, but stops at the end of a message; returns whether it got there. */
+    /** Like {@link #write}, but stops at the end of a message; returns whether it reached the end. */
     boolean writeMessage(ByteBuf in, ByteBuf out) {
         boolean goesOn = isInMessage() || begin(in, out);
         while (goesOn && isInMessage()) {
@@ -108,17 +102,17 @@ final class JsonAnswer {
         return goesOn;
     }
 
-    /** Begins a message that comes without a prefix and lasts until {@link #endMessage}. */
+    /** Starts a message that has no length prefix and lasts until {@link #endMessage}. */
     void beginMessage(ByteBuf out) {
         begin(Long.MAX_VALUE, out);
     }
 
-    /** Ends a message without a prefix, after a whole field. */
+    /** Ends a message without a length prefix. The input must have ended at a field boundary. */
     void endMessage(ByteBuf out) {
         end(open.element(), out);
     }
 
-    /** Whether a part of a message is still to come. */
+    /** Returns whether a message has been started but not finished. */
     boolean isInMessage() {
         return !open.isEmpty();
     }
@@ -153,7 +147,7 @@ final class JsonAnswer {
         }
         int start = in.readerIndex();
         int tag = (int) readNumber(in);
-        long value = readNumber(in); // or the length of what follows
+        long value = readNumber(in); // the length, for a length-delimited field
         message.missingBytes -= in.readerIndex() - start;
         FieldDescriptor field =
                 Objects.requireNonNull(message.type.findFieldByNumber(WireFormat.getTagFieldNumber(tag)));
@@ -184,7 +178,7 @@ final class JsonAnswer {
         return true;
     }
 
-    /** Writes a field's name, or what stands between it and the one before in its list. */
+    /** Writes a field's name, or the separator before the next element of an array. */
     private static void name(Part message, FieldDescriptor field, ByteBuf out) {
         if (field.equals(message.list)) {
             out.writeByte(',');
@@ -211,7 +205,7 @@ final class JsonAnswer {
         }
     }
 
-    /** Numbers of 64 bits are text, as JavaScript would round them. */
+    /** 64-bit integers are written as strings, because JavaScript would round them. */
     private static String number(FieldDescriptor field, long value) {
         return switch (field.getType()) {
             case BOOL -> value == 0 ? "false" : "true";
@@ -250,7 +244,7 @@ final class JsonAnswer {
         return true;
     }
 
-    /** What is escaped is one byte in UTF-8, and no part of another character. */
+    /** Works on bytes: all escaped characters are ASCII, which never occurs inside a multi-byte UTF-8 sequence. */
     private static void escape(byte[] text, ByteBuf out) {
         for (byte next : text) {
             if (next >= 0 && next < ' ') {
@@ -264,11 +258,11 @@ final class JsonAnswer {
         }
     }
 
-    /** Whether the next two numbers have come as a whole. */
+    /** Returns whether two complete varints are readable. */
     private static boolean hasTwoNumbers(ByteBuf in) {
         int numbers = 0;
         for (int at = in.readerIndex(); at < in.writerIndex() && numbers < 2; at++) {
-            numbers += in.getByte(at) < 0 ? 0 : 1; // each byte but a number's last has its highest bit set
+            numbers += in.getByte(at) < 0 ? 0 : 1; // only the last byte of a varint has its high bit clear
         }
         return numbers == 2;
     }
@@ -287,5 +281,41 @@ final class JsonAnswer {
 
     private static void ascii(ByteBuf out, String text) {
         var _ = ByteBufUtil.writeAscii(out, text);
+    }
+
+    /**
+     * Measures the JSON size of one message by encoding and discarding it, so that the size cannot differ from what is
+     * sent later. Not thread-safe.
+     */
+    static final class JsonMeter {
+        private final JsonAnswer json;
+        private long size;
+
+        /** Takes an unused encoder, configured like the one that will write the message. */
+        JsonMeter(JsonAnswer json) {
+            this.json = json;
+            count(0, json::beginMessage);
+        }
+
+        /** Consumes the next bytes of the message, without its prefix, as {@link JsonAnswer#write} does. */
+        void add(ByteBuf fields) {
+            count(fields.readableBytes() * 3 / 2, out -> json.write(fields, out));
+        }
+
+        /** Ends the message and returns the size of its JSON. */
+        long finish() {
+            count(0, json::endMessage);
+            return size;
+        }
+
+        private void count(int expectedBytes, Consumer<ByteBuf> writer) {
+            ByteBuf scratch = Unpooled.buffer(expectedBytes);
+            try {
+                writer.accept(scratch);
+                size += scratch.readableBytes();
+            } finally {
+                scratch.release();
+            }
+        }
     }
 }

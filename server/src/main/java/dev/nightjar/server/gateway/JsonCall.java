@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server.gateway;
 
+import static dev.nightjar.server.gateway.JsonAnswer.PREFIX_BYTES;
+
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RequestBudget;
@@ -25,28 +27,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One call whose requests and answers are JSON over HTTP, for a handler that knows only messages. Owned by its loop.
+ * Adapts an HTTP exchange with JSON bodies to the {@link RawCall} that gRPC handlers expect. {@link JsonInput} parses
+ * the requests and {@link JsonOutput} writes the responses. Not thread-safe; confined to the event loop.
  *
- * <p>The call begins with its first request, or when the client ends its body without one (but see {@link
- * #beginBeforeParsing}):
+ * <p>The handler is started by the first request, or by the end of an empty body (but see {@link #beginBeforeParsing}):
  *
  * <pre>
- *   AWAITED -- a request --------> OPEN -- finish, a failure, the client goes --> ENDED
- *           -- malformed, too late, the client goes ----------------------------> ENDED: the handler hears nothing
+ *   AWAITED -- first request --> OPEN -- finish, failure, disconnect --> ENDED
+ *   AWAITED -- malformed request, timeout, disconnect --> ENDED, without starting the handler
  * </pre>
- *
- * What comes is seen to by {@link JsonInput}, what is sent by {@link JsonOutput}.
  */
-final class JsonCall implements RawCall, HttpCall.Listener {
+final class JsonCall implements RawCall, HttpCall.Listener, JsonInput.Sink {
 
     private static final Logger LOG = LoggerFactory.getLogger(JsonCall.class);
-    private static final int PREFIX_BYTES = 5;
 
     private static final Status CANCELLED = Status.CANCELLED.withDescription("context canceled");
     private static final Status LATE = Status.DEADLINE_EXCEEDED.withDescription("context deadline exceeded");
     private static final Status BROKEN = Status.INTERNAL.withDescription("the server failed on this call");
 
-    /** Has at most a request and a chunk of the response for each call. */
+    /** Returns offloaded conversions to the event loop; holds at most one request and one response chunk per call. */
     private static final TimeSlicedQueue COMPLETIONS = new TimeSlicedQueue();
 
     private enum State {
@@ -61,7 +60,7 @@ final class JsonCall implements RawCall, HttpCall.Listener {
     private final JsonInput input;
     private final JsonOutput output;
 
-    /** The last request that the service got, which it may keep until it finishes the call. */
+    /** Charges the last delivered request, which the handler may retain until it finishes the call. */
     private final RequestBudget.Reservation delivered;
 
     private final long startNanos = System.nanoTime();
@@ -71,28 +70,27 @@ final class JsonCall implements RawCall, HttpCall.Listener {
     private Listener listener = Listener.DEAF;
     private @Nullable Future<?> deadline;
 
-    /** @param headers what would be the call's metadata over gRPC */
     JsonCall(HttpCall http, Target target, Http2Headers headers) {
         this.http = http;
         this.target = target;
         this.headers = headers;
-        input = new JsonInput(this, http, target);
-        output = new JsonOutput(this, http, target);
+        input = new JsonInput(http, target, this::elsewhere, this);
+        output = new JsonOutput(http, target, this::elsewhere, this::onRoom);
         delivered = http.reserve(() -> fail(RequestBudget.TOO_MANY_BYTES));
         http.read();
     }
 
-    /** Ends the call if it takes longer. */
+    /** Sets the deadline of the call, relative to now. */
     void endAfter(long nanos) {
         deadline = http.loop().schedule(() -> fail(LATE), nanos, TimeUnit.NANOSECONDS);
     }
 
-    /** Begins the call with the first bytes of the body, so that the handler can refuse it before they are parsed. */
+    /** Starts the handler on the first bytes of the body, so that it can reject the call before they are parsed. */
     void beginBeforeParsing() {
         beginsEarly = true;
     }
 
-    // ---- the client's side ----
+    // ---- HttpCall.Listener and JsonInput.Sink ----
 
     @Override
     public void onBody(ByteBuf piece) {
@@ -122,8 +120,8 @@ final class JsonCall implements RawCall, HttpCall.Listener {
         }
     }
 
-    /** What was too much for the client, or for the loop, has been sent. */
-    void onRoom() {
+    /** Called when the backlog of unconverted responses has drained. */
+    private void onRoom() {
         if (isWritable()) {
             tell(Listener::onWritable);
         }
@@ -139,8 +137,8 @@ final class JsonCall implements RawCall, HttpCall.Listener {
         }
     }
 
-    /** The next request has come; takes the message over. */
-    void onRequest(ByteBuf message) {
+    @Override
+    public void onRequest(ByteBuf message) {
         begin();
         try {
             if (state == State.OPEN && !delivered.tryRetain(message.readableBytes())) {
@@ -154,8 +152,8 @@ final class JsonCall implements RawCall, HttpCall.Listener {
         }
     }
 
-    /** There will be no more requests. */
-    void onLastRequest() {
+    @Override
+    public void onLastRequest() {
         begin();
         if (state == State.OPEN) {
             tell(Listener::onHalfClose);
@@ -171,15 +169,15 @@ final class JsonCall implements RawCall, HttpCall.Listener {
     }
 
     /**
-     * Has another thread do what would hold up the loop's other calls, and the loop go on with the outcome. The call is
-     * given up if it fails.
+     * Runs a conversion on the conversion executor, and then the continuation that it returns on the event loop. An
+     * exception in either aborts the call.
      */
-    @SuppressWarnings("ThreadPriorityCheck") // nothing depends on it but how soon others run
-    void elsewhere(Supplier<Runnable> work) {
+    @SuppressWarnings("ThreadPriorityCheck") // a scheduling hint that does not affect correctness
+    private void elsewhere(Supplier<Runnable> work) {
         target.conversions().execute(() -> {
             Runnable then = outcome(work);
             COMPLETIONS.submit(http.loop(), () -> goOn(then));
-            Thread.yield(); // where processors are few, a put's thread may be waiting for one
+            Thread.yield(); // with few cores, a thread on the write path may be waiting for the CPU
         });
     }
 
@@ -211,7 +209,7 @@ final class JsonCall implements RawCall, HttpCall.Listener {
         guard(() -> event.accept(listener));
     }
 
-    /** Runs what is the handler's; if that fails, the call ends. */
+    /** Runs handler code, and fails the call if it throws. */
     private void guard(Runnable task) {
         try {
             task.run();
@@ -221,7 +219,7 @@ final class JsonCall implements RawCall, HttpCall.Listener {
         }
     }
 
-    // ---- the handler's side ----
+    // ---- RawCall ----
 
     @Override
     public boolean tryRetain(long bytes) {
@@ -286,8 +284,8 @@ final class JsonCall implements RawCall, HttpCall.Listener {
         }
     }
 
-    /** Ends the call with an error that the handler has not chosen. */
-    void fail(Status status) {
+    @Override
+    public void fail(Status status) {
         boolean open = state == State.OPEN;
         finish(status);
         if (open) {
@@ -309,9 +307,7 @@ final class JsonCall implements RawCall, HttpCall.Listener {
         input.close();
     }
 
-    // ---- the connection ----
-
-    /** None: who calls through a gateway is not known by a certificate, as in etcd. */
+    /** Returns null: as in etcd, client certificates do not authenticate gateway calls. */
     @Override
     public @Nullable SSLSession tlsSession() {
         return null;

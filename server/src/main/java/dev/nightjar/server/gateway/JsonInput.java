@@ -21,57 +21,72 @@ import java.io.InputStreamReader;
 import java.io.Reader;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the client sends on a call: one JSON object for each request, also several in a body that is still coming. Owned
- * by the call's loop. Nothing is handed on while the handler has stopped reading.
+ * Parses the body of a gateway call into protobuf requests, one per JSON object, as the body arrives. Delivers nothing
+ * while the handler has paused reading. Not thread-safe; confined to the event loop.
  *
- * <p>A request of up to {@link #SHORT_BYTES} is parsed on the loop at once, a longer one on another thread: one with very
- * many values takes some fifty milliseconds.
+ * <p>Requests of up to {@link #SHORT_BYTES} are parsed on the event loop. Larger ones can take about 50 ms and are
+ * offloaded.
  */
 final class JsonInput {
 
     private static final JsonFormat.Parser PARSER = JsonFormat.parser().ignoringUnknownFields();
 
-    /** Parsed in a millisecond, whatever is in it. */
+    /** Any request of this size is parsed within a millisecond. */
     static final int SHORT_BYTES = 8 * 1024;
 
     private static final Status CUT_OFF = Status.INVALID_ARGUMENT.withDescription("unexpected EOF");
 
-    /** Estimated heap of one value in the parser's tree and in the message that is built from it. */
+    /** The estimated heap size of one value in the parse tree and the resulting message. */
     private static final int VALUE_BYTES = 128;
 
-    /** A parser may quote what it was given. */
+    /** Parser errors can quote the input. */
     private static final int MAX_REASON_LENGTH = 200;
 
-    private final JsonCall call;
+    /** Receives the parsed requests, on the event loop. */
+    interface Sink {
+        /** Delivers a serialized request and transfers ownership of the buffer. */
+        void onRequest(ByteBuf message);
+
+        /** Signals that there are no more requests. */
+        void onLastRequest();
+
+        /** Ends the call with an error that did not come from the handler. */
+        void fail(Status status);
+    }
+
+    private final Sink sink;
+    private final Consumer<Supplier<Runnable>> offloader;
     private final HttpCall http;
     private final Target target;
     private final JsonObjects objects;
     private final RequestBudget.Reservation reservation;
 
-    /** Memory of the request that another thread parses. It stays charged if the call ends meanwhile. */
+    /** The memory of the offloaded request, or 0. It stays charged even if the call ends during parsing. */
     private long parsingBytes;
 
-    /** Has been parsed there, and comes next. */
+    /** The result of offloaded parsing, which is delivered next. */
     private @Nullable ByteBuf parsed;
 
     private boolean reading = true;
     private boolean delivering;
 
-    /** The client's body has come to its end. */
     private boolean bodyEnded;
 
-    /** The handler has all requests that it will get. */
+    /** Set when no more requests will be delivered. Also read by the conversion thread. */
     private volatile boolean done;
 
-    JsonInput(JsonCall call, HttpCall http, Target target) {
-        this.call = call;
+    JsonInput(HttpCall http, Target target, Consumer<Supplier<Runnable>> offloader, Sink sink) {
+        this.sink = sink;
+        this.offloader = offloader;
         this.http = http;
         this.target = target;
         objects = new JsonObjects(target.maxTextBytes(), http::buffer);
-        reservation = http.reserve(() -> call.fail(RequestBudget.TOO_MANY_BYTES));
+        reservation = http.reserve(() -> sink.fail(RequestBudget.TOO_MANY_BYTES));
     }
 
     void onBody(ByteBuf piece) {
@@ -93,12 +108,12 @@ final class JsonInput {
         }
     }
 
-    /** Whether the handler may get more requests. */
+    /** Returns whether more requests can be delivered. */
     boolean isOpen() {
         return !done;
     }
 
-    /** The call has ended: drops what was kept. */
+    /** Releases all buffered input. */
     void close() {
         done = true;
         objects.close();
@@ -106,10 +121,10 @@ final class JsonInput {
             parsed.release();
             parsed = null;
         }
-        var _ = reservation.tryResize(parsingBytes); // shrinks
+        var _ = reservation.tryResize(parsingBytes); // shrinking cannot fail
     }
 
-    /** Hands on all that has come and that is wanted. */
+    /** Delivers all complete requests, unless reading is paused. */
     private void deliver() {
         if (delivering) {
             return;
@@ -117,14 +132,14 @@ final class JsonInput {
         delivering = true;
         try {
             while (isFlowing() && deliverNext()) {
-                // as long as there are whole objects
+                // each iteration delivers or offloads one request
             }
             charge(parsingBytes);
             if (bodyEnded && isFlowing()) {
                 deliverEnd();
             }
         } catch (StatusException e) {
-            call.fail(e.getStatus());
+            sink.fail(e.getStatus());
         } finally {
             delivering = false;
         }
@@ -157,7 +172,7 @@ final class JsonInput {
                 charge(bytes);
                 ByteBuf retained = json.retain();
                 parsingBytes = bytes;
-                call.elsewhere(() -> parseLong(retained));
+                offloader.accept(() -> parseLong(retained));
             }
         } finally {
             json.release();
@@ -171,7 +186,7 @@ final class JsonInput {
         }
     }
 
-    /** On another thread: what the loop is to do then. */
+    /** Runs on the conversion thread and returns the continuation for the event loop. */
     private Runnable parseLong(ByteBuf json) {
         try {
             if (done) {
@@ -182,14 +197,14 @@ final class JsonInput {
         } catch (StatusException e) {
             return () -> {
                 endParsing();
-                call.fail(e.getStatus());
+                sink.fail(e.getStatus());
             };
         } finally {
             json.release();
         }
     }
 
-    /** The other thread is done with its request, one way or the other. */
+    /** Called when offloaded parsing has finished, successfully or not. */
     void endParsing() {
         parsingBytes = 0;
         if (done) {
@@ -212,23 +227,23 @@ final class JsonInput {
             throw CUT_OFF.asException();
         }
         if (target.takesOneRequest()) {
-            deliver(http.buffer(0)); // no body stands for an object without fields
+            deliver(http.buffer(0)); // an empty body is an empty request
         } else {
             done = true;
-            call.onLastRequest();
+            sink.onLastRequest();
         }
     }
 
     private void deliver(ByteBuf message) {
-        reservation.release(); // the call charges the message; what is left here is charged again afterwards
-        call.onRequest(message);
+        reservation.release(); // the sink charges the message; the remaining input is charged again afterwards
+        sink.onRequest(message);
         if (target.takesOneRequest()) {
-            close(); // what follows the first object is ignored, as etcd does
-            call.onLastRequest();
+            close(); // like etcd, ignore anything after the first object
+            sink.onLastRequest();
         }
     }
 
-    /** Any thread. */
+    /** Converts JSON to a serialized request. Thread-safe. */
     private ByteBuf message(ByteBuf json) throws StatusException {
         Message request = parse(json);
         int bytes = request.getSerializedSize();
@@ -265,8 +280,8 @@ final class JsonInput {
     }
 
     /**
-     * {@link JsonFormat} also accepts comments, other quotes and other separators, which would hide any number of values
-     * from the limit in {@link JsonObjects}. This pass builds no tree.
+     * {@link JsonFormat} also accepts comments, other quotes and other separators, which would hide any number of
+     * values from the limit in {@link JsonObjects}. This pass builds no tree.
      */
     private static void checkSyntax(ByteBuf json) throws IOException {
         JsonReader strict = new JsonReader(reader(json));
@@ -274,7 +289,7 @@ final class JsonInput {
         try {
             strict.skipValue();
         } catch (MalformedJsonException e) {
-            // Gson's own message advises the reader to turn on lenient parsing.
+            // Gson's message would advise the client to enable lenient parsing.
             throw new MalformedJsonException("invalid JSON at " + strict.getPath());
         }
     }
@@ -283,7 +298,7 @@ final class JsonInput {
         return new InputStreamReader(new ByteBufInputStream(json.duplicate()), StandardCharsets.UTF_8);
     }
 
-    /** What the parser found, without what it says about itself. */
+    /** Returns the first line of the root cause's message, truncated. */
     private static String reason(Throwable failure) {
         Throwable first = failure;
         while (first.getCause() != null) {

@@ -12,17 +12,17 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Cuts a request's body into JSON objects as it comes. It knows strings and brackets and leaves the rest to the parser.
- * One request's; owned by its loop.
+ * Splits a request body into top-level JSON objects as it arrives. It tracks only strings and brackets and leaves
+ * validation to the parser. Not thread-safe.
  *
  * <pre>
- *   came so far   {"create_request":{"key":"Zm9v"}} {"progress_re
- *   next()        ↑ one object                    ↑ null: the rest is to come
+ *   received   {"create_request":{"key":"Zm9v"}} {"progress_re
+ *   next()     ↑ one object                      ↑ null: incomplete
  * </pre>
  */
 final class JsonObjects {
 
-    /** Some ten thousand operations in a transaction, which take some fifty milliseconds to parse. */
+    /** Allows a transaction of roughly ten thousand operations, which takes about 50 ms to parse. */
     static final int MAX_VALUES = 100_000;
 
     private static final ByteProcessor TO_END_OF_TEXT = b -> b != '"' && b != '\\';
@@ -32,7 +32,7 @@ final class JsonObjects {
     private final IntFunction<ByteBuf> buffers;
     private @Nullable ByteBuf kept;
 
-    /** Where to go on within the object that is not whole yet. */
+    /** How much of the incomplete object has been scanned. */
     private int scannedBytes;
 
     private int depth;
@@ -41,15 +41,15 @@ final class JsonObjects {
     private boolean inText;
 
     /**
-     * @param limitBytes longest object
-     * @param buffers gives a buffer for so many bytes
+     * Creates a splitter for objects of up to {@code limitBytes}; {@code buffers} allocates a buffer of the given
+     * capacity.
      */
     JsonObjects(int limitBytes, IntFunction<ByteBuf> buffers) {
         this.limitBytes = limitBytes;
         this.buffers = buffers;
     }
 
-    /** Takes a borrowed buffer's bytes. */
+    /** Copies the readable bytes; the caller keeps ownership of the buffer. */
     void add(ByteBuf piece) {
         ByteBuf all = kept;
         if (all == null) {
@@ -60,12 +60,12 @@ final class JsonObjects {
         all.writeBytes(piece);
     }
 
-    /** Bytes that wait to be asked for, or for the rest of their object. */
+    /** Returns the number of bytes that {@link #next} has not returned yet. */
     int keptBytes() {
         return kept == null ? 0 : kept.readableBytes();
     }
 
-    /** Returns the memory of the buffer. */
+    /** Returns the capacity of the internal buffer in bytes. */
     int capacity() {
         return kept == null ? 0 : kept.capacity();
     }
@@ -75,7 +75,7 @@ final class JsonObjects {
         return lastValues;
     }
 
-    /** Drops everything. */
+    /** Releases the buffered input. */
     void close() {
         if (kept != null) {
             kept.release();
@@ -121,7 +121,7 @@ final class JsonObjects {
         return object;
     }
 
-    /** Skips white space; true if an object follows. */
+    /** Skips whitespace and returns whether an object follows. */
     private static boolean begins(ByteBuf all) throws StatusException {
         int start = all.forEachByte(OVER_WHITE_SPACE);
         if (start < 0) {
@@ -138,7 +138,7 @@ final class JsonObjects {
         return true;
     }
 
-    /** Takes one character outside of texts. */
+    /** Scans one character outside a string and returns the next index. */
     private int step(ByteBuf all, int at) throws StatusException {
         switch (all.getByte(at)) {
             case '{', '[' -> {
@@ -158,7 +158,7 @@ final class JsonObjects {
         return at + 1;
     }
 
-    /** Goes on to the end of a text, or to where nothing more has come. */
+    /** Scans a string up to its closing quote, the next escape or the end of the input, and returns the next index. */
     private int skipText(ByteBuf all, int from, int end) {
         int at = all.forEachByte(from, end - from, TO_END_OF_TEXT);
         if (at < 0) {
@@ -168,6 +168,6 @@ final class JsonObjects {
             inText = false;
             return at + 1;
         }
-        return at + 2; // what is escaped does not end it, and may be still to come
+        return at + 2; // skip the escaped character, even if it has not arrived yet
     }
 }

@@ -5,6 +5,7 @@
 package dev.nightjar.server.gateway;
 
 import com.google.gson.JsonObject;
+import dev.nightjar.server.gateway.JsonAnswer.JsonMeter;
 import dev.nightjar.wire.HttpCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -13,47 +14,49 @@ import io.netty.handler.codec.ByteToMessageDecoder;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a call answers, as JSON in the body of an HTTP response. Owned by the call's loop.
+ * Writes the responses of a gateway call as JSON to the HTTP body. Not thread-safe; confined to the event loop.
  *
  * <pre>
- *   one answer      {"header":…}              an error   {"code":5,"message":"…"}
- *   any number      {"result":{"header":…}}   an error   {"error":{"code":5,"message":"…"}}
- *                   {"result":…}
+ *   unary       {"header":…}              error   {"code":5,"message":"…"}
+ *   streaming   {"result":{"header":…}}   error   {"error":{"code":5,"message":"…"}}
+ *               {"result":…}
  * </pre>
  *
- * <p>Up to {@link #PIECE_BYTES} become JSON on the loop at once. What is longer waits, and another thread makes the next
- * piece when the client takes it: a client that does not read costs no work.
+ * <p>Up to {@link #PIECE_BYTES} are converted on the event loop. A larger backlog is offloaded one batch at a time, and
+ * only while the connection is writable, so a client that does not read costs no CPU time.
  *
  * <p>Over HTTP/1.1 each message of a stream is exactly one chunk, because clients such as etcd3gw parse chunk by chunk.
  */
 final class JsonOutput {
 
-    /** Turned into JSON at a time, which takes some tenths of a millisecond. */
+    /** The input of one conversion step, which takes a fraction of a millisecond. */
     static final int PIECE_BYTES = 64 * 1024;
 
     private static final String JSON = "application/json";
     private static final Map<String, String> BY_GRPC = Map.of("Grpc-Metadata-Content-Type", "application/grpc");
 
-    private final JsonCall call;
+    private final Consumer<Supplier<Runnable>> offloader;
+    private final Runnable onDrained;
     private final HttpCall http;
     private final Target target;
 
-    /** Another thread's while it makes a piece. */
+    /** Owned by the conversion thread while a batch is offloaded. */
     private final JsonAnswer answers;
 
-    /** Drives {@link #answers} if each message is to be one chunk. */
+    /** Drives {@link #answers} if each message must be one chunk. */
     private final SizedJsonLines lines;
 
-    /** Measures the next message that will come in parts. */
+    /** Measures the next message that will be sent in parts. */
     private @Nullable JsonMeter partsMeter;
 
-    /** Size of the JSON of the latest message that came in parts. */
+    /** The JSON size of the latest message that was sent in parts. */
     private long partsLineBytes;
 
-    /** What is no JSON yet: more than a piece, or the first bytes of something whose rest is to come. */
+    /** Unconverted bytes: either more than one batch, or an incomplete tail. */
     private @Nullable ByteBuf waiting;
 
     private int countedBytes;
@@ -61,11 +64,12 @@ final class JsonOutput {
     private boolean begun;
     private boolean over;
 
-    /** What to end with after all that waits. */
+    /** The status to end with once the backlog has drained. */
     private @Nullable Status last;
 
-    JsonOutput(JsonCall call, HttpCall http, Target target) {
-        this.call = call;
+    JsonOutput(HttpCall http, Target target, Consumer<Supplier<Runnable>> offloader, Runnable onDrained) {
+        this.offloader = offloader;
+        this.onDrained = onDrained;
         this.http = http;
         this.target = target;
         answers = converter(target);
@@ -92,13 +96,13 @@ final class JsonOutput {
         return partsMeter::add;
     }
 
-    /** Notes that the next bytes begin a message that comes in parts. */
+    /** Marks the next bytes as the start of a message that is sent in parts. */
     void beginParts() {
         partsLineBytes = partsMeter == null ? 0 : partsMeter.finish();
         partsMeter = null;
     }
 
-    /** Sends messages, or a part of one, and takes the buffer over. */
+    /** Sends messages, or part of one. Takes ownership of the buffer. */
     void send(ByteBuf framed) {
         ByteBuf before = waiting;
         waiting =
@@ -106,7 +110,10 @@ final class JsonOutput {
         advance();
     }
 
-    /** Sends the only message and ends; takes the buffer over. The length of a short one can go before it. */
+    /**
+     * Sends the only message and ends the response, with a {@code Content-Length} if it is small. Takes ownership of
+     * the buffer.
+     */
     void reply(ByteBuf framed) {
         if (begun || framed.readableBytes() > PIECE_BYTES || !target.givesOneAnswer()) {
             send(framed);
@@ -120,17 +127,18 @@ final class JsonOutput {
         }
     }
 
-    /** Whether so much waits that nothing should be added. */
+    /** Returns whether the backlog exceeds one batch, which applies backpressure to the handler. */
     boolean isFull() {
         return waitingBytes() > PIECE_BYTES;
     }
 
-    /** Bytes that are no JSON yet. */
     int waitingBytes() {
         return waiting == null ? 0 : waiting.readableBytes();
     }
 
-    /** Makes JSON of what waits, as far as that is to be done now. */
+    /**
+     * Converts a small backlog immediately, or offloads the next batch of a large one if the connection is writable.
+     */
     void advance() {
         ByteBuf all = waiting;
         if (all != null && !isFull()) {
@@ -142,12 +150,12 @@ final class JsonOutput {
             making = true;
             ByteBuf view = all.retainedSlice();
             long lastLineBytes = partsLineBytes;
-            call.elsewhere(() -> make(view, lastLineBytes));
+            offloader.accept(() -> make(view, lastLineBytes));
         }
         countWaiting();
     }
 
-    /** On another thread: what the loop is to do then. */
+    /** Runs on the conversion thread and returns the continuation for the event loop. */
     private Runnable make(ByteBuf view, long lastLineBytes) {
         try {
             ByteBuf json = json(view, lastLineBytes);
@@ -161,7 +169,7 @@ final class JsonOutput {
     private void made(ByteBuf json, int bytes) {
         making = false;
         ByteBuf all = waiting;
-        if (all == null) { // the client has gone
+        if (all == null) { // the client has disconnected
             json.release();
             return;
         }
@@ -172,7 +180,7 @@ final class JsonOutput {
             if (last != null) {
                 end(last);
             } else {
-                call.onRoom();
+                onDrained.run();
             }
         }
     }
@@ -180,7 +188,7 @@ final class JsonOutput {
     /** Converts and consumes up to {@link #PIECE_BYTES}; see {@link SizedJsonLines#write}. */
     private ByteBuf json(ByteBuf framed, long lastLineBytes) {
         int bytes = Math.min(framed.readableBytes(), PIECE_BYTES);
-        ByteBuf json = http.buffer(bytes * 3 / 2); // base64 takes a third more
+        ByteBuf json = http.buffer(bytes * 3 / 2); // base64 adds a third
         boolean written = false;
         try {
             if (isChunkPerMessage()) {
@@ -211,7 +219,7 @@ final class JsonOutput {
         }
     }
 
-    /** Ends the answer when all that waits has been sent. */
+    /** Ends the response once the backlog has been sent. */
     void finish(Status status) {
         if (isFull()) {
             last = status;
@@ -225,19 +233,19 @@ final class JsonOutput {
             return;
         }
         if (answers.isInMessage()) {
-            http.abort(); // an end would make half a message look whole
+            http.abort(); // a normal end would make the truncated message look complete
         } else if (begun) {
             http.send(status.isOk() ? http.buffer(0) : error(status));
             http.end();
         } else if (status.isOk()) {
             respond(200, http.buffer(0), BY_GRPC);
         } else {
-            respond(HttpErrors.http(status.getCode()), error(status), HttpErrors.headers(status));
+            respond(httpStatus(status.getCode()), error(status), errorHeaders(status));
         }
         close();
     }
 
-    /** Nothing more is sent: the client has gone, or what it is sent cannot be made. */
+    /** Discards the backlog and stops sending. */
     void close() {
         over = true;
         drop();
@@ -268,7 +276,7 @@ final class JsonOutput {
     }
 
     private ByteBuf error(Status status) {
-        JsonObject body = HttpErrors.body(status);
+        JsonObject body = errorBody(status);
         if (target.givesOneAnswer()) {
             return text(body.toString());
         }
@@ -281,5 +289,40 @@ final class JsonOutput {
         ByteBuf bytes = http.buffer(ByteBufUtil.utf8MaxBytes(text));
         ByteBufUtil.writeUtf8(bytes, text);
         return bytes;
+    }
+
+    /** Returns {@code {"code":3,"message":"…"}} with the gRPC code and description. */
+    static JsonObject errorBody(Status status) {
+        JsonObject body = new JsonObject();
+        body.addProperty("code", status.getCode().value());
+        String text = status.getDescription();
+        if (text != null && !text.isEmpty()) {
+            body.addProperty("message", text);
+        }
+        return body;
+    }
+
+    private static Map<String, String> errorHeaders(Status status) {
+        return status.getCode() == Status.Code.UNAUTHENTICATED
+                ? Map.of("WWW-Authenticate", String.valueOf(status.getDescription()))
+                : Map.of();
+    }
+
+    /** Maps a gRPC code to an HTTP status, as grpc-gateway does. */
+    static int httpStatus(Status.Code code) {
+        return switch (code) {
+            case OK -> 200;
+            case INVALID_ARGUMENT, FAILED_PRECONDITION, OUT_OF_RANGE -> 400;
+            case UNAUTHENTICATED -> 401;
+            case PERMISSION_DENIED -> 403;
+            case NOT_FOUND -> 404;
+            case ALREADY_EXISTS, ABORTED -> 409;
+            case RESOURCE_EXHAUSTED -> 429;
+            case CANCELLED -> 499;
+            case UNKNOWN, INTERNAL, DATA_LOSS -> 500;
+            case UNIMPLEMENTED -> 501;
+            case UNAVAILABLE -> 503;
+            case DEADLINE_EXCEEDED -> 504;
+        };
     }
 }

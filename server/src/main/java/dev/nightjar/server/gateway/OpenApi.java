@@ -17,12 +17,12 @@ import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** The description of all paths and messages in the form that tools for HTTP interfaces read: OpenAPI 3.1. Stateless. */
+/** Generates the OpenAPI 3.1 document of the gateway. */
 final class OpenApi {
 
     private static final String SCHEMAS = "#/components/schemas/";
 
-    /** The document. Made when the first one asks, which takes a loop some milliseconds, and kept. */
+    /** Generated on first use, which blocks an event loop for a few milliseconds. */
     static final String TEXT = text();
 
     private OpenApi() {}
@@ -31,14 +31,14 @@ final class OpenApi {
         Map<String, JsonObject> schemas = new TreeMap<>();
         schemas.put("Error", error());
         JsonObject paths = new JsonObject();
-        MethodPaths.ALL.forEach((path, method) -> paths.add(path, object("post", operation(path, method, schemas))));
+        Target.ALL.forEach((path, method) -> paths.add(path, object("post", operation(path, method, schemas))));
         JsonObject info = new JsonObject();
-        info.addProperty("title", "The JSON gateway");
+        info.addProperty("title", "Nightjar JSON gateway");
         info.addProperty("version", "3.7");
         info.addProperty(
                 "description",
-                "Keys and values are base64. Numbers of 64 bits are strings in answers, and strings or numbers in"
-                        + " requests. Fields with their default value are left out.");
+                "Keys and values are base64-encoded. 64-bit integers are strings in responses, and strings or numbers in"
+                        + " requests. Fields with default values are omitted.");
         JsonObject all = new JsonObject();
         schemas.forEach(all::add);
         JsonObject document = new JsonObject();
@@ -71,14 +71,14 @@ final class OpenApi {
         operation.add(
                 "requestBody",
                 content(
-                        manyRequests ? "Any number of objects, one after the other" : "One object",
+                        manyRequests ? "A stream of request objects" : "The request object",
                         reference(descriptor.getInputType(), schemas)));
         JsonObject responses = new JsonObject();
         responses.add(
                 "200",
                 manyAnswers
-                        ? content("Any number of objects, one a line", field("result", answer))
-                        : content("The answer", answer));
+                        ? content("A stream of response objects, one per line", field("result", answer))
+                        : content("The response object", answer));
         JsonObject error = schema("Error");
         responses.add("default", content("An error", manyAnswers ? field("error", error) : error));
         operation.add("responses", responses);
@@ -103,7 +103,7 @@ final class OpenApi {
         properties.add("code", type("integer", null));
         properties.add("message", type("string", null));
         JsonObject error = type("object", null);
-        error.addProperty("description", "The code is gRPC's");
+        error.addProperty("description", "An error with its gRPC status code");
         error.add("properties", properties);
         return error;
     }
@@ -114,7 +114,7 @@ final class OpenApi {
         return reference;
     }
 
-    /** A reference to a message, which is described if it has not been. */
+    /** Returns a reference to a message's schema, and adds the schema if it is new. */
     private static JsonObject reference(Descriptor message, Map<String, JsonObject> schemas) {
         String name = message.getFullName();
         if (!schemas.containsKey(name)) {

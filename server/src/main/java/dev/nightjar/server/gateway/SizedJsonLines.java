@@ -4,19 +4,20 @@
  */
 package dev.nightjar.server.gateway;
 
+import dev.nightjar.server.gateway.JsonAnswer.JsonMeter;
 import io.netty.buffer.ByteBuf;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Converts the messages of a stream to lines of JSON in bounded steps, and knows the size of a line from its first
- * byte on. That lets a line of any size be one HTTP/1.1 chunk without being in memory. Used by one thread at a time.
+ * Converts the messages of a stream to lines of JSON in bounded steps, determining the size of each line before its
+ * first byte is sent. A line of any size can thus be one HTTP/1.1 chunk without being held in memory. Not thread-safe.
  *
  * <pre>
- *   the message                   the size of its line
- *   ends within the step          is seen in the output
- *   is all there, but ends later  is measured first, in as many steps as that takes
- *   still arrives in parts        was measured by its sender
+ *   if the message                  the size of its line
+ *   ends within the step            is visible in the output
+ *   is complete, but ends later     is measured first, in as many steps as needed
+ *   is still being sent in parts    was measured by the sender
  * </pre>
  */
 final class SizedJsonLines {
@@ -30,7 +31,7 @@ final class SizedJsonLines {
     private int measuredBytes;
     private long missingBytes;
 
-    /** @param stepBytes how much of the input one step converts, and how much it measures */
+    /** Creates an encoder that converts and measures at most {@code stepBytes} of input per step. */
     SizedJsonLines(JsonAnswer json, Supplier<JsonMeter> meters, int stepBytes) {
         this.json = json;
         this.meters = meters;
@@ -38,10 +39,10 @@ final class SizedJsonLines {
     }
 
     /**
-     * Does one step.
+     * Performs one step.
      *
-     * @param in all bytes of the stream that have arrived and are not converted
-     * @param lastLineBytes the size of the line of the last message of {@code in}, if that message is incomplete
+     * @param in all unconverted bytes of the stream
+     * @param lastLineBytes the line size of the last message in {@code in}, if that message is incomplete
      */
     void write(ByteBuf in, long lastLineBytes, ByteBuf out) {
         ByteBuf step = in.slice(in.readerIndex(), Math.min(in.readableBytes(), stepBytes));
@@ -55,12 +56,12 @@ final class SizedJsonLines {
         }
     }
 
-    /** How many bytes of the last line are still to be written; 0 between lines. */
+    /** Returns the number of bytes of the current line that are still to be written; 0 between lines. */
     long missingBytes() {
         return missingBytes;
     }
 
-    /** Finds the size of the next line if it is needed; returns whether the line can begin. */
+    /** Determines the size of the next line if necessary, and returns whether the line can start. */
     private boolean sizeNext(ByteBuf in, int leftInStep, long lastLineBytes) {
         if (leftInStep < JsonAnswer.PREFIX_BYTES) {
             return false;

@@ -52,7 +52,7 @@ class JsonAnswerTest {
     }
 
     @Test
-    void messages_become_json_one_after_the_other() {
+    void consecutive_messages_are_encoded() {
         ByteBuf out = Unpooled.buffer();
         answer().write(framed(THREE, RangeResponse.getDefaultInstance(), THREE), out);
         assertThat(out.toString(StandardCharsets.UTF_8))
@@ -60,7 +60,7 @@ class JsonAnswerTest {
     }
 
     @Test
-    void the_json_is_the_same_wherever_the_message_is_cut() {
+    void output_is_independent_of_how_the_input_is_split() {
         ByteBuf whole = framed(THREE);
         for (int first = 0; first < whole.readableBytes(); first++) {
             for (int second = first; second < whole.readableBytes(); second++) {
@@ -72,18 +72,18 @@ class JsonAnswerTest {
                         whole.slice(first, second - first),
                         whole.slice(second, whole.readableBytes() - second))) {
                     answer.write(in.writeBytes(part), out);
-                    assertThat(in.readableBytes()).as("kept for later").isLessThan(16);
+                    assertThat(in.readableBytes()).as("unconsumed bytes").isLessThan(16);
                 }
                 assertThat(answer.isInMessage()).isFalse();
                 assertThat(out.toString(StandardCharsets.UTF_8))
-                        .as("cut at %s and %s", first, second)
+                        .as("split at %s and %s", first, second)
                         .isEqualTo("<" + JSON_OF_THREE + ">");
             }
         }
     }
 
     @Test
-    void a_part_of_a_value_is_json_before_the_rest_has_come() {
+    void partial_value_is_encoded_before_the_rest_arrives() {
         ByteBuf in = framed(THREE.toBuilder()
                 .addKvs(KeyValue.newBuilder().setValue(ByteString.copyFrom(new byte[3000])))
                 .build());
@@ -94,7 +94,7 @@ class JsonAnswerTest {
         assertThat(answer.isInMessage()).isTrue();
     }
 
-    /** Each field, three times if it may be, with the numbers that are hard to write. */
+    /** Builds a message with every field set to an edge case, and three elements in repeated fields. */
     private static Message full(Descriptor type, int depth) {
         DynamicMessage.Builder message = DynamicMessage.newBuilder(type);
         for (FieldDescriptor field : type.getFields()) {
@@ -131,9 +131,9 @@ class JsonAnswerTest {
     }
 
     @Test
-    void every_answer_of_the_api_has_the_json_that_it_is_known_by() throws InvalidProtocolBufferException {
+    void every_api_response_matches_protobufs_json_format() throws InvalidProtocolBufferException {
         JsonFormat.Printer printer = JsonFormat.printer().preservingProtoFieldNames();
-        for (MethodDescriptor<?, ?> method : MethodPaths.ALL.values()) {
+        for (MethodDescriptor<?, ?> method : Target.ALL.values()) {
             Descriptor type = ((Message) prototype(method.getResponseMarshaller())).getDescriptorForType();
             for (int depth = 0; depth < 4; depth++) {
                 Message message = full(type, depth);

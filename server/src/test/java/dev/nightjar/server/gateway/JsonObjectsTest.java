@@ -30,18 +30,18 @@ class JsonObjectsTest {
     }
 
     @Test
-    void objects_are_told_apart_with_or_without_white_space() throws StatusException {
+    void objects_are_split_with_or_without_whitespace() throws StatusException {
         assertThat(after(" {\"a\":[1,{}]}{}\n\t{\"b\":2} ")).containsExactly("{\"a\":[1,{}]}", "{}", "{\"b\":2}");
         assertThat(objects.keptBytes()).isZero();
     }
 
     @Test
-    void brackets_and_quotes_within_texts_do_not_count() throws StatusException {
+    void brackets_and_quotes_inside_strings_are_ignored() throws StatusException {
         assertThat(after("{\"}\":\"\\\"}{\\\\\"}{}")).containsExactly("{\"}\":\"\\\"}{\\\\\"}", "{}");
     }
 
     @Test
-    void an_object_may_come_in_any_pieces() throws StatusException {
+    void objects_can_arrive_byte_by_byte() throws StatusException {
         String text = "{\"k\\\"\":\"v\",\"l\":[{}]} {\"m\":\"\\\\\"}";
         List<String> whole = new ArrayList<>();
         for (int i = 0; i < text.length(); i++) {
@@ -51,13 +51,13 @@ class JsonObjectsTest {
     }
 
     @Test
-    void what_is_no_object_is_refused_at_its_first_character() throws StatusException {
+    void non_object_is_rejected_at_its_first_character() throws StatusException {
         assertThat(after("{}")).containsExactly("{}");
         assertThatThrownBy(() -> after(" x")).hasMessageContaining("invalid character 'x'");
     }
 
     @Test
-    void an_object_has_a_longest_length_and_a_largest_number_of_values() {
+    void object_size_and_value_count_are_limited() {
         assertThatThrownBy(() -> after("{\"a\":\"" + "x".repeat(LIMIT_BYTES)))
                 .hasMessageContaining("more than 1000 bytes");
         JsonObjects roomy = new JsonObjects(Integer.MAX_VALUE, Unpooled::buffer);

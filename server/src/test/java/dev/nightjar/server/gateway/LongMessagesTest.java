@@ -38,8 +38,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Who turns long messages into JSON and back: not the loop, on which all others wait. There is one loop here, and what
- * it hands on is done when the test says so.
+ * Checks that large messages are converted off the event loop. The server has one event loop, and the test runs the
+ * offloaded tasks by hand.
  */
 @Timeout(300)
 class LongMessagesTest {
@@ -52,7 +52,6 @@ class LongMessagesTest {
     private final HttpClient client = HttpClient.newHttpClient();
     private final WireServer port;
 
-    /** What is answered. */
     private volatile RangeResponse answer = RangeResponse.getDefaultInstance();
 
     LongMessagesTest() throws Exception {
@@ -74,7 +73,7 @@ class LongMessagesTest {
         client.close();
     }
 
-    /** Notes the length of the request and answers. */
+    /** Records the size of the request and sends the configured response. */
     private final class Range implements RawCall.Listener {
         private final RawCall call;
 
@@ -119,23 +118,23 @@ class LongMessagesTest {
     }
 
     private Runnable next() throws InterruptedException {
-        return Objects.requireNonNull(handedOn.poll(60, TimeUnit.SECONDS), "nothing was handed on");
+        return Objects.requireNonNull(handedOn.poll(60, TimeUnit.SECONDS), "no task was offloaded");
     }
 
-    /** Runs a task, and waits until the loop has seen what came of it. */
+    /** Runs an offloaded task and waits until the event loop has run its continuation. */
     private void run(Runnable task) throws Exception {
         task.run();
         EventLoop loop = loops.all().getFirst();
         loop.submit(() -> {}).get(60, TimeUnit.SECONDS);
-        loop.schedule(() -> {}, 0, TimeUnit.NANOSECONDS).get(60, TimeUnit.SECONDS); // after the time slice
+        loop.schedule(() -> {}, 0, TimeUnit.NANOSECONDS).get(60, TimeUnit.SECONDS); // runs after the time slice
     }
 
     @Test
-    void a_long_request_is_parsed_while_the_loop_serves_others() throws Exception {
+    void large_request_is_parsed_off_the_event_loop() throws Exception {
         CompletableFuture<HttpResponse<String>> slow = range(30_000);
         Runnable parse = next();
         assertThat(range(3).get(60, TimeUnit.SECONDS).statusCode()).isEqualTo(200);
-        assertThat(requests).as("only the short one").containsExactly(5);
+        assertThat(requests).as("only the small request was delivered").containsExactly(5);
         run(parse);
         assertThat(slow.get(60, TimeUnit.SECONDS).statusCode()).isEqualTo(200);
         assertThat(requests).hasSize(2);
@@ -143,7 +142,7 @@ class LongMessagesTest {
     }
 
     @Test
-    void a_long_answer_is_made_in_pieces_while_the_loop_serves_others() throws Exception {
+    void large_response_is_encoded_in_batches_off_the_event_loop() throws Exception {
         answer = values(100, 20_000);
         CompletableFuture<HttpResponse<String>> slow = range(3);
         Runnable piece = next();
@@ -164,7 +163,7 @@ class LongMessagesTest {
     }
 
     @Test
-    void no_json_is_made_for_a_client_that_does_not_read_it() throws Exception {
+    void encoding_pauses_while_the_client_does_not_read() throws Exception {
         answer = values(60, 1_000_000);
         try (Socket unread = new Socket()) {
             unread.setReceiveBufferSize(4096);

@@ -11,12 +11,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
-/** Keeps the document and the paths equal. With {@code -Dnightjar.write.docs=true} it writes the document instead. */
+/** Checks that {@code openapi.json} is up to date. Run with {@code -Dnightjar.write.docs=true} to regenerate it. */
 class OpenApiPageTest {
     private static final Path PAGE = Path.of("..", "docs", "reference", "openapi.json");
 
     @Test
-    void the_document_is_made_from_the_paths_and_messages() throws IOException {
+    void checked_in_document_matches_the_generated_one() throws IOException {
         if (Boolean.getBoolean("nightjar.write.docs")) {
             Files.writeString(PAGE, OpenApi.TEXT);
         }
