@@ -14,7 +14,7 @@ import dev.nightjar.core.backup.StoreBackup;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.WriteTxn;
-import dev.nightjar.core.storage.SegmentLog;
+import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.common.fs;
 
+import dev.nightjar.common.fs.FileSystem.OpenMode;
 import java.io.Closeable;
 import java.io.IOException;
 import java.lang.foreign.Arena;

@@ -56,13 +56,13 @@ final class GroupWriter {
     /** Adds a record to the group. */
     void add(Segment segment, LogRecord entry) throws IOException {
         int payload = entry.payload().remaining();
-        if (payload > RecordFormat.MAX_PAYLOAD_BYTES) {
+        if (payload > LogRecord.MAX_PAYLOAD_BYTES) {
             throw new IllegalArgumentException("entry of " + payload + " bytes");
         }
-        if (RecordFormat.HEADER_BYTES > buffer.remaining()) {
+        if (LogRecord.HEADER_BYTES > buffer.remaining()) {
             makeRoom(segment);
         }
-        RecordFormat.encodeHeader(entry, (int) groupStart, buffer);
+        LogRecord.encodeHeader(entry, (int) groupStart, buffer);
         for (int at = 0; at < payload; ) {
             if (!buffer.hasRemaining()) {
                 makeRoom(segment);
@@ -75,7 +75,7 @@ final class GroupWriter {
             offsets = Arrays.copyOf(offsets, 2 * count);
         }
         offsets[count++] = (int) position;
-        position += RecordFormat.sizeOf(payload);
+        position += LogRecord.sizeOf(payload);
     }
 
     /** Writes what is left, makes the group durable and only then shows it to readers. */

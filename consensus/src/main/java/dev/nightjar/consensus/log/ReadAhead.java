@@ -70,11 +70,11 @@ final class ReadAhead {
 
     /** Whether the whole record is in the piece. */
     private static boolean holds(Piece piece, long offset) {
-        if (offset < piece.start || offset + RecordFormat.HEADER_BYTES > piece.end()) {
+        if (offset < piece.start || offset + LogRecord.HEADER_BYTES > piece.end()) {
             return false;
         }
         int length = piece.bytes.getInt((int) (offset - piece.start));
-        return RecordFormat.isPossibleLength(length) && offset + RecordFormat.PREFIX_BYTES + length <= piece.end();
+        return LogRecord.isPossibleLength(length) && offset + LogRecord.PREFIX_BYTES + length <= piece.end();
     }
 
     private static Piece load(Segment segment, long offset, int wanted, long index, Supplier<String> name)
@@ -82,11 +82,11 @@ final class ReadAhead {
         // The order matters: a cut after this line makes the piece useless, whatever was read.
         int cuts = segment.cuts();
         Piece piece = load(segment, cuts, offset, (int) Math.min(wanted, segment.endOffset() - offset));
-        if (piece.bytes.limit() < RecordFormat.HEADER_BYTES || !RecordFormat.isPossibleLength(piece.bytes.getInt(0))) {
+        if (piece.bytes.limit() < LogRecord.HEADER_BYTES || !LogRecord.isPossibleLength(piece.bytes.getInt(0))) {
             throw new LogCorruptException(name.get(), offset, "no record where entry " + index + " was written");
         }
         if (!holds(piece, offset)) {
-            piece = load(segment, cuts, offset, RecordFormat.PREFIX_BYTES + piece.bytes.getInt(0));
+            piece = load(segment, cuts, offset, LogRecord.PREFIX_BYTES + piece.bytes.getInt(0));
         }
         if (!holds(piece, offset)) {
             throw new LogCorruptException(name.get(), offset, "entry " + index + " is cut short");
@@ -95,17 +95,17 @@ final class ReadAhead {
     }
 
     private static Piece load(Segment segment, int cuts, long offset, int bytes) throws IOException {
-        ByteBuffer buffer = ByteBuffer.allocate(Math.max(bytes, RecordFormat.HEADER_BYTES));
+        ByteBuffer buffer = ByteBuffer.allocate(Math.max(bytes, LogRecord.HEADER_BYTES));
         segment.file.readFully(buffer, offset);
         return new Piece(segment, cuts, offset, buffer.flip());
     }
 
     private static LogRecord decode(Piece piece, long offset, long index, Supplier<String> name) throws IOException {
         int at = (int) (offset - piece.start);
-        if (!RecordFormat.isWhole(piece.bytes, at) || RecordFormat.indexAt(piece.bytes, at) != index) {
+        if (!LogRecord.isWhole(piece.bytes, at) || LogRecord.indexAt(piece.bytes, at) != index) {
             throw new LogCorruptException(name.get(), offset, "entry " + index + " is damaged");
         }
-        return RecordFormat.decode(piece.bytes, at);
+        return LogRecord.decode(piece.bytes, at);
     }
 
     /** Lets go of the pieces of a segment that is gone. */

@@ -7,6 +7,7 @@ package dev.nightjar.consensus.log;
 import dev.nightjar.common.fs.FileHandle;
 import java.io.Closeable;
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** One file of the log. The log thread appends and cuts; any thread reads. */
@@ -93,5 +94,45 @@ final class Segment implements Closeable {
     @Override
     public void close() throws IOException {
         file.close();
+    }
+
+    /**
+     * The offsets of the records of one segment, four bytes each. Written by the log thread; {@link #get} may be called
+     * by any thread for an ordinal below a {@link #size} that it has read.
+     */
+    private static final class OffsetTable {
+        private static final int CHUNK_BITS = 12;
+        private static final int CHUNK = 1 << CHUNK_BITS;
+
+        private volatile int[][] chunks = new int[0][];
+        private volatile int size;
+
+        int size() {
+            return size;
+        }
+
+        int get(int ordinal) {
+            return chunks[ordinal >>> CHUNK_BITS][ordinal & (CHUNK - 1)];
+        }
+
+        /** Adds an offset; readers see it at once. */
+        void add(int offset) {
+            int ordinal = size;
+            int chunk = ordinal >>> CHUNK_BITS;
+            int[][] all = chunks;
+            if (chunk == all.length) {
+                all = Arrays.copyOf(all, chunk + 1);
+                all[chunk] = new int[CHUNK];
+                chunks = all;
+            }
+            all[chunk][ordinal & (CHUNK - 1)] = offset;
+            size = ordinal + 1;
+        }
+
+        /** Forgets all offsets from {@code newSize} on. */
+        void truncate(int newSize) {
+            size = newSize;
+            chunks = Arrays.copyOf(chunks, (newSize + CHUNK - 1) >>> CHUNK_BITS);
+        }
     }
 }

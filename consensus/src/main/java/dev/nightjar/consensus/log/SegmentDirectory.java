@@ -6,7 +6,7 @@ package dev.nightjar.consensus.log;
 
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.OpenMode;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.consensus.LogCorruptException;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -170,7 +170,7 @@ final class SegmentDirectory {
 
     /** A log that was never completely created has a segment of zeros behind its header. */
     private static boolean holdsRecord(Segment segment) throws IOException {
-        ByteBuffer head = ByteBuffer.allocate(RecordFormat.HEADER_BYTES);
+        ByteBuffer head = ByteBuffer.allocate(LogRecord.HEADER_BYTES);
         segment.file.readFully(head, SegmentHeader.BYTES);
         head.flip();
         while (head.hasRemaining()) {

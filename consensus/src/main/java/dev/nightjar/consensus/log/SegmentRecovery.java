@@ -4,9 +4,11 @@
  */
 package dev.nightjar.consensus.log;
 
+import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.consensus.LogCorruptException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.function.Consumer;
 
 /**
  * Reads a segment through once when the log is opened and decides where it ends. Owned by the thread that opens the
@@ -28,12 +30,12 @@ import java.nio.ByteBuffer;
 final class SegmentRecovery {
     private final Segment segment;
     private final String describedName;
-    private final RecoveryListener listener;
+    private final Consumer<LogRecord> listener;
     private final Window window;
     private long previousTerm;
     private int previousGroup = SegmentHeader.BYTES;
 
-    SegmentRecovery(Segment segment, String describedName, long previousTerm, RecoveryListener listener)
+    SegmentRecovery(Segment segment, String describedName, long previousTerm, Consumer<LogRecord> listener)
             throws IOException {
         this.segment = segment;
         this.describedName = describedName;
@@ -68,9 +70,9 @@ final class SegmentRecovery {
         ByteBuffer buffer = window.buffer();
         int at = window.at(offset);
         long expected = segment.lastIndex() + 1;
-        long index = RecordFormat.indexAt(buffer, at);
-        long term = RecordFormat.termAt(buffer, at);
-        int group = RecordFormat.groupAt(buffer, at);
+        long index = LogRecord.indexAt(buffer, at);
+        long term = LogRecord.termAt(buffer, at);
+        int group = LogRecord.groupAt(buffer, at);
         if (index != expected || term < previousTerm || (group != offset && group != previousGroup)) {
             throw new LogCorruptException(
                     describedName,
@@ -79,40 +81,113 @@ final class SegmentRecovery {
         }
         previousTerm = term;
         previousGroup = group;
-        if (RecordFormat.typeAt(buffer, at) != LogRecord.COMMAND) {
-            listener.found(RecordFormat.decode(buffer, at));
+        if (LogRecord.typeAt(buffer, at) != LogRecord.COMMAND) {
+            listener.accept(LogRecord.decode(buffer, at));
         }
         segment.added((int) offset, size);
     }
 
     /** The size of the whole record at {@code offset}, or 0 if there is none. */
     private int recordAt(long offset) throws IOException {
-        if (!window.has(offset, RecordFormat.HEADER_BYTES)) {
+        if (!window.has(offset, LogRecord.HEADER_BYTES)) {
             return 0;
         }
         int length = window.buffer().getInt(window.at(offset));
-        if (!RecordFormat.isPossibleLength(length) || !window.has(offset, RecordFormat.PREFIX_BYTES + length)) {
+        if (!LogRecord.isPossibleLength(length) || !window.has(offset, LogRecord.PREFIX_BYTES + length)) {
             return 0;
         }
-        return RecordFormat.isWhole(window.buffer(), window.at(offset)) ? RecordFormat.PREFIX_BYTES + length : 0;
+        return LogRecord.isWhole(window.buffer(), window.at(offset)) ? LogRecord.PREFIX_BYTES + length : 0;
     }
 
     /** The offset of a whole record behind {@code bad} whose group began behind it, or -1. */
     private long laterGroupBehind(long bad) throws IOException {
         long lowest = segment.lastIndex() + 1;
-        long highest = lowest + (window.fileSize() - bad) / RecordFormat.HEADER_BYTES;
-        for (long at = bad + 1; window.has(at, RecordFormat.HEADER_BYTES); at++) {
+        long highest = lowest + (window.fileSize() - bad) / LogRecord.HEADER_BYTES;
+        for (long at = bad + 1; window.has(at, LogRecord.HEADER_BYTES); at++) {
             ByteBuffer buffer = window.buffer();
             int i = window.at(at);
-            long index = RecordFormat.indexAt(buffer, i);
+            long index = LogRecord.indexAt(buffer, i);
             boolean candidate = index > lowest
                     && index <= highest
-                    && RecordFormat.groupAt(buffer, i) > bad
-                    && RecordFormat.groupAt(buffer, i) <= at;
+                    && LogRecord.groupAt(buffer, i) > bad
+                    && LogRecord.groupAt(buffer, i) <= at;
             if (candidate && recordAt(at) > 0) {
                 return at;
             }
         }
         return -1;
+    }
+
+    /** A view of a file that moves forward with large sequential reads. Owned by the thread that opens the log. */
+    private static final class Window {
+        private static final int READ_BYTES = 1 << 20;
+        private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(4096);
+
+        private final FileHandle file;
+        private final long fileSize;
+        private ByteBuffer buffer;
+
+        /** The offset in the file of the buffer's first byte. */
+        private long start;
+
+        Window(FileHandle file) throws IOException {
+            this.file = file;
+            this.fileSize = file.size();
+            this.buffer = ByteBuffer.allocateDirect(READ_BYTES).limit(0);
+        }
+
+        long fileSize() {
+            return fileSize;
+        }
+
+        /** Makes the bytes {@code offset} to {@code offset + bytes} available; false if the file ends before. */
+        boolean has(long offset, int bytes) throws IOException {
+            if (offset + bytes > fileSize) {
+                return false;
+            }
+            if (offset < start || offset + bytes > start + buffer.limit()) {
+                load(offset, bytes);
+            }
+            return true;
+        }
+
+        /** The buffer that holds what {@link #has} was asked for. */
+        ByteBuffer buffer() {
+            return buffer;
+        }
+
+        /** The place of a file offset in {@link #buffer}. */
+        int at(long offset) {
+            return (int) (offset - start);
+        }
+
+        /** Whether there is nothing but zeros from an offset to the end of the file. */
+        boolean isZeroFrom(long offset) throws IOException {
+            for (long at = offset; at < fileSize; ) {
+                has(at, 1);
+                int i = at(at);
+                int bytes = Math.min(ZEROS.limit(), buffer.limit() - i);
+                if (buffer.slice(i, bytes).mismatch(ZEROS.slice(0, bytes)) >= 0) {
+                    return false;
+                }
+                at += bytes;
+            }
+            return true;
+        }
+
+        private void load(long offset, int bytes) throws IOException {
+            if (bytes > buffer.capacity()) {
+                buffer = ByteBuffer.allocateDirect(bytes + READ_BYTES);
+            }
+            buffer.clear();
+            int want = (int) Math.min(buffer.capacity(), fileSize - offset);
+            buffer.limit(want);
+            int read = file.readFully(buffer, offset);
+            if (read < want) {
+                throw new IOException("file shrank while it was read");
+            }
+            buffer.flip();
+            start = offset;
+        }
     }
 }

@@ -55,14 +55,15 @@ public final class SegmentedLog implements Closeable {
             SegmentDirectory directory,
             SegmentPreparer preparer,
             LogOptions options,
-            Recovered recovered) {
+            List<Segment> recovered,
+            long lastTerm) {
         this.directory = directory;
         this.preparer = preparer;
         this.writer = new GroupWriter(files, options);
         this.helper = options.helper();
-        this.segments = recovered.segments().toArray(new Segment[0]);
-        this.recoveredTerm = recovered.lastTerm();
-        this.lastTerm = recovered.lastTerm();
+        this.segments = recovered.toArray(new Segment[0]);
+        this.recoveredTerm = lastTerm;
+        this.lastTerm = lastTerm;
         this.firstIndex = directory.firstIndex();
     }
 
@@ -72,7 +73,7 @@ public final class SegmentedLog implements Closeable {
      * @param listener sees the entries that are no ordinary commands
      * @throws LogCorruptException if a file is damaged in a way that no crash explains
      */
-    public static SegmentedLog open(FileSystem files, Path path, LogOptions options, RecoveryListener listener)
+    public static SegmentedLog open(FileSystem files, Path path, LogOptions options, Consumer<LogRecord> listener)
             throws IOException {
         SegmentPreparer preparer = new SegmentPreparer(files, path, options.helper());
         SegmentDirectory directory = new SegmentDirectory(files, path, options, preparer);
@@ -81,7 +82,7 @@ public final class SegmentedLog implements Closeable {
             List<Segment> all = directory.open();
             long lastTerm = recover(all, directory, listener);
             opened = true;
-            return new SegmentedLog(files, directory, preparer, options, new Recovered(all, lastTerm));
+            return new SegmentedLog(files, directory, preparer, options, all, lastTerm);
         } finally {
             if (!opened) {
                 preparer.close();
@@ -104,10 +105,7 @@ public final class SegmentedLog implements Closeable {
         return open(new DryRunFileSystem(repairs), directory, options, entry -> {});
     }
 
-    /** The segments, read through, and the term of their last entry. */
-    private record Recovered(List<Segment> segments, long lastTerm) {}
-
-    private static long recover(List<Segment> all, SegmentDirectory directory, RecoveryListener listener)
+    private static long recover(List<Segment> all, SegmentDirectory directory, Consumer<LogRecord> listener)
             throws IOException {
         long term = 0;
         for (int i = 0; i < all.size(); i++) {
@@ -186,7 +184,7 @@ public final class SegmentedLog implements Closeable {
                     throw new IllegalArgumentException("entry " + entry.index() + " where " + (next - 1) + " belongs");
                 }
                 if (!tail.hasRoom(
-                        writer.position(), RecordFormat.sizeOf(entry.payload().remaining()))) {
+                        writer.position(), LogRecord.sizeOf(entry.payload().remaining()))) {
                     writer.finish(tail);
                     tail = roll(tail);
                     directory.recordLast(tail);

@@ -6,7 +6,7 @@ package dev.nightjar.consensus.log;
 
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.OpenMode;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
 import java.io.Closeable;
 import java.io.FileNotFoundException;
 import java.io.IOException;

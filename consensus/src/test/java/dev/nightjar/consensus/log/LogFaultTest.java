@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.common.fs.ForwardingFileSystem;
-import dev.nightjar.common.fs.OpenMode;
 import dev.nightjar.consensus.LogObserver;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -119,7 +119,7 @@ class LogFaultTest {
             log.append(Logs.group(1, 2, 1));
         }
         String segment = Logs.lastSegment(files);
-        for (int length : new int[] {Integer.MAX_VALUE, Integer.MIN_VALUE, -1, 1, 20, RecordFormat.MAX_PAYLOAD_BYTES}) {
+        for (int length : new int[] {Integer.MAX_VALUE, Integer.MIN_VALUE, -1, 1, 20, LogRecord.MAX_PAYLOAD_BYTES}) {
             HostileFiles damaged = files.afterKill();
             byte[] content = files.content(segment);
             ByteBuffer.wrap(content).putInt(SegmentHeader.BYTES, length);
@@ -128,7 +128,7 @@ class LogFaultTest {
                 Logs.assertHolds(log, 1, 0);
             }
         }
-        assertThat(RecordFormat.isPossibleLength(RecordFormat.MAX_PAYLOAD_BYTES + RecordFormat.HEADER_BYTES))
+        assertThat(LogRecord.isPossibleLength(LogRecord.MAX_PAYLOAD_BYTES + LogRecord.HEADER_BYTES))
                 .isFalse();
     }
 

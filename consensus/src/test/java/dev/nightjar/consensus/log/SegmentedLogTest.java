@@ -66,7 +66,7 @@ class SegmentedLogTest {
     @Test
     void an_entry_that_could_not_be_read_back_is_not_written() throws Exception {
         try (SegmentedLog log = Logs.open(files)) {
-            ByteBuffer huge = ByteBuffer.allocate(RecordFormat.MAX_PAYLOAD_BYTES + 1);
+            ByteBuffer huge = ByteBuffer.allocate(LogRecord.MAX_PAYLOAD_BYTES + 1);
             assertThatThrownBy(() -> log.append(List.of(new LogRecord(1, 1, LogRecord.COMMAND, huge))))
                     .isInstanceOf(IllegalArgumentException.class);
         }

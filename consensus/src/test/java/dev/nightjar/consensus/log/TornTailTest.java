@@ -39,7 +39,7 @@ class TornTailTest {
         int offset = SegmentHeader.BYTES;
         for (int index = 1; index <= LAST; index++) {
             offsets.add(offset);
-            offset += RecordFormat.sizeOf(Logs.payload(index, 1).length());
+            offset += LogRecord.sizeOf(Logs.payload(index, 1).length());
         }
         offsets.add(offset);
         assertThat(files.content(segment)[offset - 1]).isNotZero();

@@ -4,6 +4,9 @@
  */
 package dev.nightjar.core.backup;
 
+import dev.nightjar.core.bbolt.MalformedDatabaseException;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
 import java.nio.charset.StandardCharsets;
 
 /** Names that etcd gives to buckets and to single keys in them. */
@@ -33,9 +36,21 @@ final class BucketNames {
     /** What is said of each member that was removed. */
     static final String REMOVED = "removed";
 
+    /** Larger than a role with 100,000 permissions. */
+    private static final int MAX_VALUE_BYTES = 64 << 20;
+
     private BucketNames() {}
 
     static byte[] bytes(String name) {
         return name.getBytes(StandardCharsets.UTF_8);
+    }
+
+    /** Copies a value from a bucket whose values are small. */
+    static byte[] copyValue(String bucket, MemorySegment value) throws MalformedDatabaseException {
+        if (value.byteSize() > MAX_VALUE_BYTES) {
+            throw new MalformedDatabaseException(
+                    "the file is damaged: bucket \"" + bucket + "\" has a value of " + value.byteSize() + " bytes");
+        }
+        return value.toArray(ValueLayout.JAVA_BYTE);
     }
 }

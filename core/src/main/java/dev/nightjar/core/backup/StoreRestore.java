@@ -5,15 +5,31 @@
 package dev.nightjar.core.backup;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
+import dev.nightjar.api.authpb.Role;
+import dev.nightjar.api.authpb.User;
+import dev.nightjar.api.etcdserverpb.AlarmMember;
+import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.core.ProtoParser;
+import dev.nightjar.core.apply.Registries;
+import dev.nightjar.core.auth.AuthContent;
 import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.core.bbolt.MalformedDatabaseException;
 import dev.nightjar.core.mvcc.EtcdRecord.RevisionKey;
+import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.offline.HistoryWriter;
 import dev.nightjar.core.storage.RecordStore;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Set;
 
 /**
@@ -40,14 +56,15 @@ public final class StoreRestore {
     private static final long MOST_REVISION = (1L << 47) - 1;
 
     private final Database source;
-    private final EtcdMeta meta;
+    /** The newest compaction that etcd accepted, finished or not; -1 if there was none. */
+    private final long compactedRevision;
 
     /** The revision that etcd was raised to without a change, 0 if it was not. */
     private long raisedRevision;
 
-    private StoreRestore(Database source, EtcdMeta meta) {
+    private StoreRestore(Database source, long compactedRevision) {
         this.source = source;
-        this.meta = meta;
+        this.compactedRevision = compactedRevision;
     }
 
     /**
@@ -57,12 +74,37 @@ public final class StoreRestore {
      * @throws IOException if it is not etcd's, or of a later version
      */
     public static StoreRestore from(Database source, String newest) throws IOException {
-        EtcdMeta meta = EtcdMeta.read(source);
-        if (order(meta.version()) > order(newest)) {
-            throw new IOException(
-                    "the file is of etcd " + meta.version() + ", and this version reads those up to " + newest);
+        for (String bucket : List.of(BucketNames.KEY, BucketNames.META)) {
+            if (!source.buckets().contains(bucket)) {
+                throw new MalformedDatabaseException(
+                        "the file is a database, but none of etcd: it has no bucket \"" + bucket + "\"");
+            }
         }
-        return new StoreRestore(source, meta);
+        Map<String, byte[]> meta = new HashMap<>();
+        source.read(
+                BucketNames.META,
+                (key, value) -> meta.put(
+                        new String(key, StandardCharsets.UTF_8), BucketNames.copyValue(BucketNames.META, value)));
+        long compacted = Math.max(
+                revision(meta, BucketNames.FINISHED_COMPACTION), revision(meta, BucketNames.SCHEDULED_COMPACTION));
+        String version =
+                new String(meta.getOrDefault(BucketNames.STORAGE_VERSION, new byte[0]), StandardCharsets.UTF_8);
+        if (order(version) > order(newest)) {
+            throw new IOException("the file is of etcd " + version + ", and this version reads those up to " + newest);
+        }
+        return new StoreRestore(source, compacted);
+    }
+
+    private static long revision(Map<String, byte[]> meta, String name) throws MalformedDatabaseException {
+        byte[] value = meta.get(name);
+        if (value == null) {
+            return -1;
+        }
+        if (value.length < Long.BYTES) {
+            throw new MalformedDatabaseException("the file is damaged: \"" + name + "\" is no revision");
+        }
+        long revision = ByteBuffer.wrap(value).getLong();
+        return revision <= 0 ? -1 : revision;
     }
 
     /** Greater for a later version; 0 if there is none, as in files from before etcd 3.6. */
@@ -84,9 +126,8 @@ public final class StoreRestore {
     public void writeHistory(RecordStore target, long raiseBy) throws IOException {
         try (HistoryWriter writer = new HistoryWriter(target)) {
             source.read(BucketNames.KEY, (key, value) -> write(writer, key, value));
-            long revision =
-                    Math.max(Math.max(writer.revision(), raisedRevision), Math.max(meta.compactedRevision(), 1));
-            long compacted = meta.compactedRevision();
+            long revision = Math.max(Math.max(writer.revision(), raisedRevision), Math.max(compactedRevision, 1));
+            long compacted = compactedRevision;
             if (raiseBy > 0) {
                 revision += raiseBy;
                 raisedRevision = revision;
@@ -152,15 +193,121 @@ public final class StoreRestore {
     }
 
     private void writeRows(RestoredState target) throws IOException {
-        target.raise(raisedRevision);
-        source.read(BucketNames.LEASE, (id, lease) -> target.lease(EtcdMeta.bytes(BucketNames.LEASE, lease)));
+        if (raisedRevision != 0) {
+            target.store.putRaisedRevision(raisedRevision);
+        }
+        source.read(BucketNames.LEASE, (id, lease) -> target.lease(BucketNames.copyValue(BucketNames.LEASE, lease)));
         source.read(BucketNames.ALARM, (alarm, nothing) -> target.alarm(alarm));
-        target.auth(AuthBuckets.read(source));
+        target.registries.auth().restore(readAuth(source));
         for (String bucket : source.buckets()) {
             if (!READ.contains(bucket)) {
                 source.read(bucket, (key, value) -> {});
             }
         }
         source.checkPages();
+    }
+
+    private static AuthContent readAuth(Database database) throws IOException {
+        boolean[] enabled = {false};
+        long[] revision = {1};
+        database.read(BucketNames.AUTH, (key, value) -> {
+            byte[] bytes = BucketNames.copyValue(BucketNames.AUTH, value);
+            String name = new String(key, StandardCharsets.UTF_8);
+            if (name.equals(BucketNames.AUTH_ENABLED)) {
+                enabled[0] = bytes.length == 1 && bytes[0] == 1;
+            } else if (name.equals(BucketNames.AUTH_REVISION) && bytes.length == Long.BYTES) {
+                revision[0] = Math.max(1, ByteBuffer.wrap(bytes).getLong());
+            }
+        });
+        return new AuthContent(
+                enabled[0],
+                revision[0],
+                all(database, BucketNames.AUTH_USERS, User.parser()),
+                all(database, BucketNames.AUTH_ROLES, Role.parser()));
+    }
+
+    private static <T extends Message> List<T> all(Database database, String bucket, Parser<T> parser)
+            throws IOException {
+        List<T> all = new ArrayList<>();
+        database.read(bucket, (name, value) -> {
+            try {
+                all.add(ProtoParser.parse(parser, BucketNames.copyValue(bucket, value)));
+            } catch (InvalidProtocolBufferException e) {
+                throw new MalformedDatabaseException(
+                        "the file is damaged: \"" + new String(name, StandardCharsets.UTF_8) + "\" in bucket \""
+                                + bucket + "\" cannot be read",
+                        e);
+            }
+        });
+        return all;
+    }
+
+    /**
+     * The state beside the keys in a store that is being restored. The thread that restores it; nobody else knows it
+     * yet.
+     */
+    public static final class RestoredState {
+
+        /** Leases come in any number: a frame has some. */
+        private static final long FRAME_BYTES = 1 << 20;
+
+        /**
+         * More than a lease can last: where the lease clock begins, so that some of a lease's time may have gone by.
+         */
+        private static final long CLOCK_SECONDS = 10_000_000_000L;
+
+        private final MvccStore store;
+        private final Registries registries;
+        private final long index;
+        private final long term;
+
+        /**
+         * @param registries of the store
+         * @param index of the log's entry, and its term, after which the state is what is restored
+         */
+        public RestoredState(MvccStore store, Registries registries, long index, long term) {
+            this.store = store;
+            this.registries = registries;
+            this.index = index;
+            this.term = term;
+        }
+
+        void lease(byte[] lease) throws IOException {
+            StoredLease stored = StoredLease.parse(lease);
+            long id = stored.id();
+            long ttl = stored.ttlSeconds();
+            if (id == 0 || ttl <= 0 || ttl > CLOCK_SECONDS) {
+                throw new MalformedDatabaseException(
+                        "the file is damaged: lease " + Long.toHexString(id) + " lasts " + ttl + " seconds");
+            }
+            registries.lessor().clock(1000 * CLOCK_SECONDS);
+            long gone = ttl - stored.remainingSeconds();
+            registries.lessor().grant(id, ttl, 1000 * (CLOCK_SECONDS - gone));
+            if (store.uncommittedBytes() >= FRAME_BYTES) {
+                commit();
+            }
+        }
+
+        void alarm(byte[] alarm) throws IOException {
+            AlarmMember raised = ProtoParser.parse(AlarmMember.parser(), alarm);
+            var _ = registries
+                    .alarms()
+                    .apply(AlarmRequest.newBuilder()
+                            .setAction(AlarmRequest.AlarmAction.ACTIVATE)
+                            .setMemberID(raised.getMemberID())
+                            .setAlarm(raised.getAlarm())
+                            .build());
+        }
+
+        /** The members of the new cluster take the place of those that the backup knows. */
+        public void member(Member member) {
+            registries.members().set(member);
+        }
+
+        /** Writes what has been restored so far. */
+        public void commit() {
+            var _ = store.commit(index, term);
+            store.publish();
+        }
     }
 }

@@ -7,7 +7,7 @@ package dev.nightjar.core.backup;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.WireFormat;
-import dev.nightjar.core.bbolt.Pair;
+import dev.nightjar.core.bbolt.Bucket.Pair;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;

@@ -32,4 +32,35 @@ public record Bucket(String name, Supplier<Walk> pairs) {
             return () -> all.hasNext() ? all.next() : null;
         });
     }
+
+    /** A key and its value, as they are written. */
+    public interface Pair {
+        /** Not empty. */
+        byte[] key();
+
+        int valueLength();
+
+        /** Writes the value to a place in {@code target}. */
+        void writeValue(byte[] target, int at);
+
+        /** A pair that is in memory. */
+        static Pair of(byte[] key, byte[] value) {
+            return new Pair() {
+                @Override
+                public byte[] key() {
+                    return key;
+                }
+
+                @Override
+                public int valueLength() {
+                    return value.length;
+                }
+
+                @Override
+                public void writeValue(byte[] target, int at) {
+                    System.arraycopy(value, 0, target, at, value.length);
+                }
+            };
+        }
+    }
 }

@@ -8,9 +8,12 @@ import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A database file that is read, each bucket once. Whatever the bytes are, a method returns what they say or throws
@@ -18,8 +21,12 @@ import java.util.Map;
  */
 public final class Database {
 
+    private final MemorySegment file;
     private final Meta meta;
-    private final PageTable pages;
+
+    /** The pages read so far. Reading a page twice is an error, so a cyclic tree cannot cause an endless loop. */
+    private final BitSet used = new BitSet();
+
     private final Map<String, Head> buckets = new LinkedHashMap<>();
 
     /** Where a bucket's tree begins: at a page, or, if that is 0, in bytes behind the bucket's own head. */
@@ -32,9 +39,15 @@ public final class Database {
         void pair(byte[] key, MemorySegment value) throws IOException;
     }
 
-    private Database(Meta meta, PageTable pages) {
+    @FunctionalInterface
+    private interface LeafVisitor {
+        void element(Page leaf, int index, byte[] key) throws IOException;
+    }
+
+    private Database(MemorySegment file, Meta meta) {
+        this.file = file;
         this.meta = meta;
-        this.pages = pages;
+        used.set(0, PageWriter.META_PAGES);
     }
 
     /** Opens a file; what stands behind its last page is not looked at. */
@@ -51,19 +64,19 @@ public final class Database {
             throw new MalformedDatabaseException(
                     "the file is cut off: it has " + file.byteSize() + " bytes of " + meta.pages() * meta.pageBytes());
         }
-        Database database = new Database(meta, new PageTable(file, meta));
-        new TreeReader(database.pages, database::readHead).read(meta.root());
+        Database database = new Database(file, meta);
+        database.new TreeReader(database::readHead).read(meta.root());
         return database;
     }
 
     private void readHead(Page leaf, int index, byte[] key) throws IOException {
         MemorySegment value = leaf.value(index);
-        if (!leaf.isBucket(index) || value.byteSize() < PageFormat.BUCKET_HEAD_BYTES) {
+        if (!leaf.isBucket(index) || value.byteSize() < Page.BUCKET_HEAD_BYTES) {
             throw MalformedDatabaseException.at(leaf.id(), "there is something else among the buckets");
         }
-        MemorySegment rest = value.asSlice(PageFormat.BUCKET_HEAD_BYTES);
-        Head head = new Head(value.get(PageFormat.LONG, 0), leaf.id(), rest);
-        if (head.page == 0 && rest.byteSize() < PageFormat.HEAD_BYTES) {
+        MemorySegment rest = value.asSlice(Page.BUCKET_HEAD_BYTES);
+        Head head = new Head(value.get(Page.LONG, 0), leaf.id(), rest);
+        if (head.page == 0 && rest.byteSize() < Page.HEAD_BYTES) {
             throw MalformedDatabaseException.at(leaf.id(), "a bucket is not whole");
         }
         buckets.put(new String(key, StandardCharsets.UTF_8), head);
@@ -85,7 +98,7 @@ public final class Database {
         if (head == null) {
             return;
         }
-        TreeReader tree = new TreeReader(pages, (leaf, index, key) -> {
+        TreeReader tree = new TreeReader((leaf, index, key) -> {
             if (leaf.isBucket(index)) {
                 throw MalformedDatabaseException.at(leaf.id(), "there is a bucket in a bucket");
             }
@@ -98,8 +111,122 @@ public final class Database {
         }
     }
 
-    /** Checks, once all buckets have been read, that every page is either in use or free. */
-    public void checkPages() throws IOException {
-        pages.checkFree();
+    /** Checks, once all trees have been read, that the list of free pages has just the others, if there is a list. */
+    public void checkPages() throws MalformedDatabaseException {
+        if (meta.freeList() == Meta.NO_FREE_LIST) {
+            return;
+        }
+        MemorySegment list = bytes(meta.freeList());
+        long count = Short.toUnsignedLong(list.get(Page.SHORT, Page.COUNT));
+        long at = Page.HEAD_BYTES;
+        if (count == 0xffff) { // more than the field holds
+            count = list.get(Page.LONG, at);
+            at += Long.BYTES;
+        }
+        if (list.get(Page.SHORT, Page.FLAGS) != Page.FREE_LIST
+                || count < 0
+                || count > (list.byteSize() - at) / Long.BYTES) {
+            throw MalformedDatabaseException.at(meta.freeList(), "it is no list of free pages");
+        }
+        for (long i = 0; i < count; i++) {
+            long free = list.get(Page.LONG, at + i * Long.BYTES);
+            if (free < 0 || free >= meta.pages() || used.get((int) free)) {
+                throw MalformedDatabaseException.at(meta.freeList(), "page " + free + " is not free");
+            }
+            used.set((int) free);
+        }
+        int lost = used.nextClearBit(0);
+        if (lost < meta.pages()) {
+            throw MalformedDatabaseException.at(lost, "it is neither used nor free");
+        }
+    }
+
+    private MemorySegment bytes(long id) throws MalformedDatabaseException {
+        if (id < PageWriter.META_PAGES || id >= meta.pages()) {
+            throw new MalformedDatabaseException(
+                    "the file is damaged: it refers to page " + id + ", and has " + meta.pages());
+        }
+        long start = id * meta.pageBytes();
+        if (file.get(Page.LONG, start + Page.ID) != id) {
+            throw MalformedDatabaseException.at(id, "it says to be another one");
+        }
+        long end = id + 1 + Integer.toUnsignedLong(file.get(Page.INT, start + Page.OVERFLOW));
+        if (end > meta.pages()) {
+            throw MalformedDatabaseException.at(id, "it ends behind the file");
+        }
+        int next = used.nextSetBit((int) id);
+        if (next >= 0 && next < end) {
+            throw MalformedDatabaseException.at(next, "it is used twice");
+        }
+        used.set((int) id, (int) end);
+        return file.asSlice(start, end * meta.pageBytes() - start);
+    }
+
+    /** Walks over one tree and checks its order on the way. One thread, once. */
+    private final class TreeReader {
+
+        /** A tree with two pages below each branch would be higher than this only with more pages than there can be. */
+        private static final int MOST_HEIGHT = 64;
+
+        private final LeafVisitor visitor;
+        private byte[] previous = {};
+
+        TreeReader(LeafVisitor visitor) {
+            this.visitor = visitor;
+        }
+
+        void read(long firstPage) throws IOException {
+            read(Page.of(firstPage, bytes(firstPage)), MOST_HEIGHT, new byte[0], null);
+        }
+
+        /** Reads the only page of a tree that has none of its own. */
+        void readInline(Page page) throws IOException {
+            if (!page.isLeaf()) {
+                throw MalformedDatabaseException.at(page.id(), "a branch in the head of a bucket");
+            }
+            readLeaf(page, new byte[0], null);
+        }
+
+        /**
+         * Reads a page and all below it.
+         *
+         * @param lowest no key is lower
+         * @param end all keys are lower; null if there is no such bound
+         */
+        private void read(Page page, int height, byte[] lowest, byte @Nullable [] end) throws IOException {
+            if (page.isLeaf()) {
+                readLeaf(page, lowest, end);
+                return;
+            }
+            if (height == 0 || page.count() == 0) {
+                throw MalformedDatabaseException.at(page.id(), "a branch that leads nowhere");
+            }
+            byte[] key = page.key(0);
+            if (Arrays.compareUnsigned(lowest, key) > 0) {
+                throw MalformedDatabaseException.at(page.id(), "its keys are out of order");
+            }
+            for (int i = 0; i < page.count(); i++) {
+                byte[] next = i + 1 < page.count() ? page.key(i + 1) : null;
+                if (next != null && Arrays.compareUnsigned(key, next) >= 0) {
+                    throw MalformedDatabaseException.at(page.id(), "its keys are out of order");
+                }
+                long child = page.below(i);
+                read(Page.of(child, bytes(child)), height - 1, key, next == null ? end : next);
+                key = next == null ? key : next;
+            }
+        }
+
+        private void readLeaf(Page page, byte[] lowest, byte @Nullable [] end) throws IOException {
+            for (int i = 0; i < page.count(); i++) {
+                byte[] key = page.key(i);
+                if (Arrays.compareUnsigned(previous, key) >= 0
+                        || Arrays.compareUnsigned(lowest, key) > 0
+                        || (end != null && Arrays.compareUnsigned(key, end) >= 0)) {
+                    throw MalformedDatabaseException.at(page.id(), "its keys are out of order");
+                }
+                previous = key;
+                visitor.element(page, i, key);
+            }
+        }
     }
 }

@@ -35,6 +35,8 @@ record Meta(int pageBytes, long root, long freeList, long pages, long transactio
     private static final int MAGIC = 0xED0CDAED;
     private static final int VERSION = 2;
     private static final int CHECKSUM = 56;
+    private static final long FNV_OFFSET_BASIS = 0xcbf29ce484222325L;
+    private static final long FNV_PRIME = 0x100000001b3L;
     private static final int LEAST_PAGE_BYTES = 1 << 10;
     static final int MOST_PAGE_BYTES = 1 << 24;
 
@@ -44,37 +46,27 @@ record Meta(int pageBytes, long root, long freeList, long pages, long transactio
         bytes.putInt(at, MAGIC).putInt(at + 4, VERSION).putInt(at + 8, pageBytes);
         bytes.putLong(at + 16, root).putLong(at + 32, freeList).putLong(at + 40, pages);
         bytes.putLong(at + 48, transaction);
-        long checksum = FnvHash.START;
-        for (int i = 0; i < CHECKSUM; i++) {
-            checksum = FnvHash.add(checksum, bytes.get(at + i));
-        }
-        bytes.putLong(at + CHECKSUM, checksum);
+        bytes.putLong(at + CHECKSUM, checksum(MemorySegment.ofBuffer(bytes.clear()), at));
     }
 
     /** Reads it from behind the head of a page; null if there is none that is whole. */
     static @Nullable Meta decode(MemorySegment file, long page) {
-        long at = page + PageFormat.HEAD_BYTES;
-        if (file.byteSize() - at < BYTES
-                || file.get(PageFormat.INT, at) != MAGIC
-                || file.get(PageFormat.INT, at + 4) != VERSION) {
+        long at = page + Page.HEAD_BYTES;
+        if (file.byteSize() - at < BYTES || file.get(Page.INT, at) != MAGIC || file.get(Page.INT, at + 4) != VERSION) {
             return null;
         }
-        long checksum = FnvHash.START;
-        for (int i = 0; i < CHECKSUM; i++) {
-            checksum = FnvHash.add(checksum, file.get(ValueLayout.JAVA_BYTE, at + i));
-        }
-        int pageBytes = file.get(PageFormat.INT, at + 8);
+        int pageBytes = file.get(Page.INT, at + 8);
         boolean possible =
                 pageBytes >= LEAST_PAGE_BYTES && pageBytes <= MOST_PAGE_BYTES && Integer.bitCount(pageBytes) == 1;
-        if (file.get(PageFormat.LONG, at + CHECKSUM) != checksum || !possible) {
+        if (file.get(Page.LONG, at + CHECKSUM) != checksum(file, at) || !possible) {
             return null;
         }
         return new Meta(
                 pageBytes,
-                file.get(PageFormat.LONG, at + 16),
-                file.get(PageFormat.LONG, at + 32),
-                file.get(PageFormat.LONG, at + 40),
-                file.get(PageFormat.LONG, at + 48));
+                file.get(Page.LONG, at + 16),
+                file.get(Page.LONG, at + 32),
+                file.get(Page.LONG, at + 40),
+                file.get(Page.LONG, at + 48));
     }
 
     /** The newer one of a file's two that is whole; null if neither is. */
@@ -89,5 +81,13 @@ record Meta(int pageBytes, long root, long freeList, long pages, long transactio
             second = found != null && found.pageBytes == size ? found : null;
         }
         return first == null || (second != null && second.transaction > first.transaction) ? second : first;
+    }
+
+    private static long checksum(MemorySegment bytes, long start) {
+        long hash = FNV_OFFSET_BASIS;
+        for (int i = 0; i < CHECKSUM; i++) {
+            hash = (hash ^ (bytes.get(ValueLayout.JAVA_BYTE, start + i) & 0xff)) * FNV_PRIME;
+        }
+        return hash;
     }
 }

@@ -6,6 +6,7 @@ package dev.nightjar.core.bbolt;
 
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.nio.ByteOrder;
 
 /**
  * A page of a tree with those that belong to it. Whatever it says is checked before it is followed.
@@ -17,29 +18,61 @@ import java.lang.foreign.ValueLayout;
  */
 record Page(long id, MemorySegment bytes, int flags, int count) {
 
+    static final int HEAD_BYTES = 16;
+
+    static final int ELEMENT_BYTES = 16;
+
+    static final int BRANCH = 0x01;
+
+    static final int LEAF = 0x02;
+
+    static final int META = 0x04;
+
+    static final int FREE_LIST = 0x10;
+
+    /** Flag of a leaf element whose value is the head of a bucket. */
+    static final int BUCKET = 1;
+
+    /** Length of a bucket's head: id of the tree's first page, and a number that nobody uses here. */
+    static final int BUCKET_HEAD_BYTES = 16;
+
+    static final int ID = 0;
+
+    static final int FLAGS = 8;
+
+    static final int COUNT = 10;
+
+    static final int OVERFLOW = 12;
+
+    static final ValueLayout.OfInt INT = ValueLayout.JAVA_INT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
+
+    static final ValueLayout.OfLong LONG = ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
+
+    static final ValueLayout.OfShort SHORT = ValueLayout.JAVA_SHORT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
+
     /** The page at the start of some bytes, which are long enough for its head. */
     static Page of(long id, MemorySegment bytes) throws MalformedDatabaseException {
-        int flags = Short.toUnsignedInt(bytes.get(PageFormat.SHORT, PageFormat.FLAGS));
-        int count = Short.toUnsignedInt(bytes.get(PageFormat.SHORT, PageFormat.COUNT));
-        if (flags != PageFormat.LEAF && flags != PageFormat.BRANCH) {
+        int flags = Short.toUnsignedInt(bytes.get(SHORT, FLAGS));
+        int count = Short.toUnsignedInt(bytes.get(SHORT, COUNT));
+        if (flags != LEAF && flags != BRANCH) {
             throw MalformedDatabaseException.at(id, "it is not part of a tree");
         }
-        if (PageFormat.HEAD_BYTES + (long) PageFormat.ELEMENT_BYTES * count > bytes.byteSize()) {
+        if (HEAD_BYTES + (long) ELEMENT_BYTES * count > bytes.byteSize()) {
             throw MalformedDatabaseException.at(id, "it has no room for its " + count + " elements");
         }
         return new Page(id, bytes, flags, count);
     }
 
     boolean isLeaf() {
-        return flags == PageFormat.LEAF;
+        return flags == LEAF;
     }
 
     private static long element(int index) {
-        return PageFormat.HEAD_BYTES + (long) PageFormat.ELEMENT_BYTES * index;
+        return HEAD_BYTES + (long) ELEMENT_BYTES * index;
     }
 
     private long number(int index, int field) {
-        return Integer.toUnsignedLong(bytes.get(PageFormat.INT, element(index) + field));
+        return Integer.toUnsignedLong(bytes.get(INT, element(index) + field));
     }
 
     /** Like bbolt, reads keys beyond its limit for writing: backups by earlier versions may have such names. */
@@ -63,11 +96,11 @@ record Page(long id, MemorySegment bytes, int flags, int count) {
 
     /** Whether the value of a leaf's element is the head of a bucket. */
     boolean isBucket(int index) {
-        return (number(index, 0) & PageFormat.BUCKET) != 0;
+        return (number(index, 0) & BUCKET) != 0;
     }
 
     /** The page below a branch's element. */
     long below(int index) {
-        return bytes.get(PageFormat.LONG, element(index) + 8);
+        return bytes.get(LONG, element(index) + 8);
     }
 }

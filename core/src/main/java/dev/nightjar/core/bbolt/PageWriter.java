@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.bbolt;
 
+import dev.nightjar.core.bbolt.Bucket.Pair;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
@@ -66,7 +67,7 @@ final class PageWriter {
 
     /** Bytes that an element takes in a page. */
     static long bytes(Pair element) {
-        return (long) PageFormat.ELEMENT_BYTES + element.key().length + element.valueLength();
+        return (long) Page.ELEMENT_BYTES + element.key().length + element.valueLength();
     }
 
     /** Pages so far, with the meta pages. */
@@ -96,9 +97,9 @@ final class PageWriter {
     void metaPages(Meta meta) {
         for (int id = 0; id < META_PAGES; id++) {
             int start = room(PAGE_BYTES);
-            head(start, id, PageFormat.META, 0);
+            head(start, id, Page.META, 0);
             new Meta(meta.pageBytes(), meta.root(), meta.freeList(), meta.pages(), meta.transaction() - id)
-                    .encode(buffer, start + PageFormat.HEAD_BYTES);
+                    .encode(buffer, start + Page.HEAD_BYTES);
         }
     }
 
@@ -110,41 +111,41 @@ final class PageWriter {
      */
     long page(int flags, List<Pair> elements, long elementBytes) {
         long id = nextId;
-        long count = Math.ceilDiv(PageFormat.HEAD_BYTES + elementBytes, PAGE_BYTES);
+        long count = Math.ceilDiv(Page.HEAD_BYTES + elementBytes, PAGE_BYTES);
         nextId += count;
         if (!onlyCounts) {
             int start = room(Math.toIntExact(count * PAGE_BYTES));
             head(start, id, flags, elements.size());
-            buffer.putInt(start + PageFormat.OVERFLOW, (int) count - 1);
-            elements(flags, start + PageFormat.HEAD_BYTES, elements);
+            buffer.putInt(start + Page.OVERFLOW, (int) count - 1);
+            elements(flags, start + Page.HEAD_BYTES, elements);
         }
         return id;
     }
 
     private void elements(int flags, int start, List<Pair> elements) {
         int at = start;
-        int data = start + PageFormat.ELEMENT_BYTES * elements.size();
+        int data = start + Page.ELEMENT_BYTES * elements.size();
         for (Pair element : elements) {
             byte[] key = element.key();
             int valueLength = element.valueLength();
-            if (flags == PageFormat.BRANCH) {
+            if (flags == Page.BRANCH) {
                 buffer.putInt(at, data - at).putInt(at + 4, key.length);
                 buffer.putLong(at + 8, ((Child) element).page());
             } else {
-                buffer.putInt(at, element instanceof BucketHead ? PageFormat.BUCKET : 0);
+                buffer.putInt(at, element instanceof BucketHead ? Page.BUCKET : 0);
                 buffer.putInt(at + 4, data - at).putInt(at + 8, key.length).putInt(at + 12, valueLength);
             }
             buffer.put(data, key);
             element.writeValue(bytes, data + key.length);
             data += key.length + valueLength;
-            at += PageFormat.ELEMENT_BYTES;
+            at += Page.ELEMENT_BYTES;
         }
     }
 
     private void head(int start, long id, int flags, int count) {
-        buffer.putLong(start + PageFormat.ID, id);
-        buffer.putShort(start + PageFormat.FLAGS, (short) flags);
-        buffer.putShort(start + PageFormat.COUNT, (short) count);
+        buffer.putLong(start + Page.ID, id);
+        buffer.putShort(start + Page.FLAGS, (short) flags);
+        buffer.putShort(start + Page.COUNT, (short) count);
     }
 
     /** Makes room behind what has been written; returns where it begins. */

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.bbolt;
 
+import dev.nightjar.core.bbolt.Bucket.Pair;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -44,13 +45,13 @@ final class TreeWriter {
         private long openBytes;
 
         Level(int height) {
-            flags = height == 0 ? PageFormat.LEAF : PageFormat.BRANCH;
+            flags = height == 0 ? Page.LEAF : Page.BRANCH;
             least = height == 0 ? 1 : LEAST_BELOW_BRANCH;
         }
 
         /** With large elements a page is as long as several, so that little of it stays empty. */
         private boolean hasRoomFor(long bytes) {
-            long used = PageFormat.HEAD_BYTES + openBytes;
+            long used = Page.HEAD_BYTES + openBytes;
             long whole = Math.ceilDiv(used, PageWriter.PAGE_BYTES) * PageWriter.PAGE_BYTES;
             return open.size() < least || used + bytes <= whole || (whole - used) * EMPTY_DIVISOR > whole;
         }

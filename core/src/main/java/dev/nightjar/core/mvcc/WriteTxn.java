@@ -5,7 +5,7 @@
 package dev.nightjar.core.mvcc;
 
 import dev.nightjar.core.storage.Frame;
-import dev.nightjar.core.storage.RecordFields;
+import dev.nightjar.core.storage.Frame.RecordFields;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.StoredRecord;
 import java.nio.ByteBuffer;

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.storage;
 
+import dev.nightjar.core.storage.StoredRecord.RecordChecksum;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
@@ -56,7 +57,7 @@ public final class Frame {
     private long rowsBegunPlace;
     private boolean resetsRows;
 
-    Frame() {
+    public Frame() {
         this(MAX_BYTES);
     }
 
@@ -65,7 +66,7 @@ public final class Frame {
     }
 
     /** Forgets the records and begins anew at a place. */
-    void reset(long newBase) {
+    public void reset(long newBase) {
         release();
         base = newBase;
         length = FrameFormat.HEADER_BYTES;
@@ -76,7 +77,7 @@ public final class Frame {
     }
 
     /** Gives memory back that a large batch has taken; its records are not there any more. */
-    void release() {
+    public void release() {
         Arena large = memory;
         if (large != null) {
             memory = null;
@@ -86,22 +87,22 @@ public final class Frame {
     }
 
     /** Bytes of records that are not changes. */
-    long rowBytes() {
+    public long rowBytes() {
         return rowBytes;
     }
 
     /** Place at which a rewriting of all rows begins in this frame, 0 if none does. */
-    long rowsBegunPlace() {
+    public long rowsBegunPlace() {
         return rowsBegunPlace;
     }
 
     /** Whether such a rewriting is complete with this frame. */
-    boolean resetsRows() {
+    public boolean resetsRows() {
         return resetsRows;
     }
 
     /** Place of the frame itself. */
-    long base() {
+    public long base() {
         return base;
     }
 
@@ -232,7 +233,7 @@ public final class Frame {
     }
 
     /** Adds a copy of a record with a new checksum; the caller must verify the source. */
-    void copy(StoredRecord record) {
+    public void copy(StoredRecord record) {
         int bytes = record.totalBytes();
         ensure(bytes);
         MemorySegment.copy(
@@ -251,7 +252,7 @@ public final class Frame {
     }
 
     /** Completes the header and returns the whole frame, ready to be written. */
-    ByteBuffer seal(FrameInfo info, long syncedPosition, long storeId) {
+    public ByteBuffer seal(FrameInfo info, long syncedPosition, long storeId) {
         FrameFormat.writeHeader(
                 buffer, new FrameFormat.Header(length - FrameFormat.HEADER_BYTES, count, info, syncedPosition));
         crc.reset();
@@ -324,5 +325,19 @@ public final class Frame {
 
     private static ByteBuffer allocate(int bytes) {
         return ByteBuffer.allocateDirect(bytes).order(ByteOrder.LITTLE_ENDIAN);
+    }
+
+    /** The numbers of a change that is being written. Apply thread; one instance is used over and over. */
+    public static final class RecordFields {
+        public long revision;
+        public int sub;
+        /** Revision and place of the record that is replaced, both 0 if the key did not exist. */
+        public long previousRevision;
+
+        public long previousPlace;
+
+        public long createRevision;
+        public long version;
+        public long lease;
     }
 }

@@ -28,9 +28,9 @@ import org.jspecify.annotations.Nullable;
  * <p>The <i>synced position</i> says how far the log was durable when the frame was written. Recovery needs it to tell
  * what a power loss may do (lose, in any order, what was not synced) from what only damage can do.
  */
-final class FrameFormat {
+public final class FrameFormat {
 
-    static final int HEADER_BYTES = 64;
+    public static final int HEADER_BYTES = 64;
 
     private static final int MAGIC = 0x4d52464e;
     private static final int HEADER_CRC = 4;
@@ -47,14 +47,14 @@ final class FrameFormat {
     private FrameFormat() {}
 
     /** The written header. */
-    record Header(int payloadLength, int count, FrameInfo info, long syncedPosition) {
-        long totalBytes() {
+    public record Header(int payloadLength, int count, FrameInfo info, long syncedPosition) {
+        public long totalBytes() {
             return HEADER_BYTES + (long) payloadLength;
         }
     }
 
     /** What a frame belongs to. */
-    record Origin(long storeId, long place) {
+    public record Origin(long storeId, long place) {
         private void feed(CRC32C crc) {
             ByteBuffer bytes = ByteBuffer.allocate(2 * Long.BYTES).order(ByteOrder.LITTLE_ENDIAN);
             crc.update(bytes.putLong(storeId).putLong(place).flip());
@@ -83,14 +83,14 @@ final class FrameFormat {
     }
 
     /** The header at an offset, null if there is none that is whole and of this origin. */
-    static @Nullable Header readHeader(MemorySegment memory, long offset, Origin origin) {
+    public static @Nullable Header readHeader(MemorySegment memory, long offset, Origin origin) {
         return memory.byteSize() - offset < HEADER_BYTES || memory.get(StoredRecord.INT, offset) != MAGIC
                 ? null
                 : readHeader(buffer(memory, offset, HEADER_BYTES), origin);
     }
 
     /** The header at a buffer's position, null if there is none that is whole and of this origin. */
-    static @Nullable Header readHeader(ByteBuffer buffer, Origin origin) {
+    public static @Nullable Header readHeader(ByteBuffer buffer, Origin origin) {
         int at = buffer.position();
         int limit = buffer.limit();
         if (limit - at < HEADER_BYTES || buffer.getInt(at) != MAGIC) {
@@ -114,7 +114,7 @@ final class FrameFormat {
     }
 
     /** Whether the payload behind a valid header is whole: checksum, and records that fill it exactly. */
-    static boolean isPayloadValid(MemorySegment memory, long offset, Header header) {
+    public static boolean isPayloadValid(MemorySegment memory, long offset, Header header) {
         return offset + header.totalBytes() <= memory.byteSize()
                 && isPayloadValid(buffer(memory, offset, header.totalBytes()), header, false);
     }
@@ -124,7 +124,7 @@ final class FrameFormat {
      *
      * @param known whether the same bytes have been found well-formed before, so that the checksum says all
      */
-    static boolean isPayloadValid(ByteBuffer buffer, Header header, boolean known) {
+    public static boolean isPayloadValid(ByteBuffer buffer, Header header, boolean known) {
         int at = buffer.position();
         int limit = buffer.limit();
         if (header.totalBytes() > limit - at) {
@@ -142,12 +142,12 @@ final class FrameFormat {
     }
 
     /** Whether the payload after a valid header matches its checksum. */
-    static boolean matchesChecksum(MemorySegment memory, long offset, Header header) {
+    public static boolean matchesChecksum(MemorySegment memory, long offset, Header header) {
         return isPayloadValid(buffer(memory, offset, header.totalBytes()), header, true);
     }
 
     /** Returns the payload checksum stored in the header at the buffer's position. */
-    static int payloadChecksum(ByteBuffer buffer) {
+    public static int payloadChecksum(ByteBuffer buffer) {
         return buffer.getInt(buffer.position() + PAYLOAD_CRC);
     }
 

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.storage;
 
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,5 +34,17 @@ public record FrameInfo(long appliedIndex, long appliedTerm, long revision, long
     @Override
     public int hashCode() {
         return Long.hashCode(appliedIndex);
+    }
+
+    /** Writes the four fields at the buffer's position. */
+    public ByteBuffer encode(ByteBuffer target) {
+        return target.putLong(appliedIndex)
+                .putLong(appliedTerm)
+                .putLong(revision)
+                .putLong(compactedRevision);
+    }
+
+    public static FrameInfo decode(ByteBuffer source) {
+        return new FrameInfo(source.getLong(), source.getLong(), source.getLong(), source.getLong());
     }
 }

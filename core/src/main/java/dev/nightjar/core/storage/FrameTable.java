@@ -11,7 +11,7 @@ import java.util.Arrays;
  * Where to start looking for a revision in a segment: about every {@link #STRIDE_BYTES} the offset of a frame and the
  * newest revision before it. One thread adds; any thread looks up.
  */
-final class FrameTable {
+public final class FrameTable {
 
     /** Short enough to be walked in microseconds, long enough that the table is a thousandth of the segment. */
     static final int STRIDE_BYTES = 16 << 10;
@@ -25,7 +25,7 @@ final class FrameTable {
     private long nextOffset;
 
     /** Notes a frame, if it lies far enough behind the one noted last. */
-    void add(long revisionBefore, long offset) {
+    public void add(long revisionBefore, long offset) {
         if (offset < nextOffset) {
             return;
         }
@@ -70,12 +70,12 @@ final class FrameTable {
     }
 
     /** Offset of the last noted frame before which every revision is below {@code revision}; 0 if there is none. */
-    long seek(long revision) {
+    public long seek(long revision) {
         return lastBelow(0, revision);
     }
 
     /** Offset of the last noted frame that starts at or before {@code offset}; 0 if there is none. */
-    long floor(long offset) {
+    public long floor(long offset) {
         return lastBelow(1, offset + 1);
     }
 

@@ -6,8 +6,11 @@ package dev.nightjar.core.storage;
 
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.OpenMode;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.core.storage.ImageFormat.ImageEnd;
+import dev.nightjar.core.storage.ImageFormat.ImageHead;
 import java.io.IOException;
+import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
@@ -57,13 +60,13 @@ public final class ImageReader implements AutoCloseable {
      *
      * @throws CorruptStoreException if head or end are not those of an image
      */
-    static ImageReader open(FileSystem files, Path path) throws IOException {
+    public static ImageReader open(FileSystem files, Path path) throws IOException {
         FileHandle file = files.open(path, OpenMode.READ_WRITE);
         ImageReader reader = null;
         try {
             reader = new ImageReader(file, path);
             return reader;
-        } catch (IndexOutOfBoundsException | java.nio.BufferUnderflowException e) {
+        } catch (IndexOutOfBoundsException | BufferUnderflowException e) {
             throw new CorruptStoreException(path, 0, "the head does not fit its length");
         } finally {
             if (reader == null) {
@@ -72,11 +75,11 @@ public final class ImageReader implements AutoCloseable {
         }
     }
 
-    ImageHead head() {
+    public ImageHead head() {
         return head;
     }
 
-    ImageEnd end() {
+    public ImageEnd end() {
         return end;
     }
 
@@ -149,10 +152,8 @@ public final class ImageReader implements AutoCloseable {
             buffer = ImageFormat.allocate(Math.max(length, 2 * buffer.capacity()));
         }
         buffer.clear().limit(length);
-        while (buffer.hasRemaining()) {
-            if (file.read(buffer, from + buffer.position()) <= 0) {
-                throw new IOException(path + " became shorter while it was read");
-            }
+        if (file.readFully(buffer, from) < length) {
+            throw new IOException(path + " was truncated while being read");
         }
         return buffer.flip();
     }
@@ -160,5 +161,14 @@ public final class ImageReader implements AutoCloseable {
     @Override
     public void close() throws IOException {
         file.close();
+    }
+
+    /** An image of the index in the format of an older version: no damage, but of no more use than a damaged one. */
+    public static final class OldImageException extends CorruptStoreException {
+        private static final long serialVersionUID = 1L;
+
+        OldImageException(Path file) {
+            super(file, 0, "an index image of an older version; a start reads all records and writes a new one");
+        }
     }
 }

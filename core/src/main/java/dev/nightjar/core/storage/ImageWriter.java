@@ -6,7 +6,9 @@ package dev.nightjar.core.storage;
 
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.OpenMode;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.core.storage.ImageFormat.ImageEnd;
+import dev.nightjar.core.storage.ImageFormat.ImageHead;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -19,26 +21,30 @@ import java.nio.file.Path;
  * called.
  */
 public final class ImageWriter {
-
-    private final SegmentLog log;
-    private final Images images;
+    private final FileSystem files;
+    private final Committer committer;
     private final Path path;
     private final FileHandle file;
     private final ImageHead head;
-    private final ByteBuffer header = ImageFormat.allocate(ImageFormat.CHUNK_HEADER_BYTES);
     private ByteBuffer chunk = ImageFormat.allocate(1 << 20);
     private long end;
     private int number;
 
-    ImageWriter(SegmentLog log, Images images, Path path, ImageHead head) throws IOException {
-        this.log = log;
-        this.images = images;
+    /** The steps of {@link #finish} that involve the log. */
+    public interface Committer {
+        /** Makes the log durable and returns how far it reaches. */
+        ImageEnd syncLog() throws IOException;
+
+        /** Makes the complete, durable file the current index snapshot. */
+        void install(long sizeBytes) throws IOException;
+    }
+
+    public ImageWriter(FileSystem files, Path path, ImageHead head, Committer committer) throws IOException {
+        this.files = files;
         this.path = path;
         this.head = head;
-        FileSystem files = log.options().files();
-        if (files.exists(path)) {
-            files.delete(path);
-        }
+        this.committer = committer;
+        files.deleteIfExists(path);
         this.file = files.open(path, OpenMode.CREATE_NEW);
         boolean begun = false;
         try {
@@ -61,8 +67,9 @@ public final class ImageWriter {
      */
     public void write(int kind, ByteBuffer payload) throws IOException {
         int length = payload.remaining();
-        if (length > chunk.capacity() - header.capacity()) {
-            chunk = ImageFormat.allocate(Math.addExact(Math.max(length, 2 * chunk.capacity()), header.capacity()));
+        if (length > chunk.capacity() - ImageFormat.CHUNK_HEADER_BYTES) {
+            chunk = ImageFormat.allocate(
+                    Math.addExact(Math.max(length, 2 * chunk.capacity()), ImageFormat.CHUNK_HEADER_BYTES));
         }
         chunk.clear();
         chunk.putInt(length).putInt(0).putInt(kind).putInt(number).put(payload).flip();
@@ -74,15 +81,15 @@ public final class ImageWriter {
 
     /** Makes the log durable, completes the file and lets it take the place of the image before. */
     public void finish() throws IOException {
-        write(ImageFormat.END, log.syncForImage().encode());
+        write(ImageFormat.END, committer.syncLog().encode());
         file.sync();
         file.close();
-        images.install(path, head, end);
+        committer.install(end);
     }
 
     /** Gives up. */
     public void abandon() throws IOException {
         file.close();
-        log.options().files().delete(path);
+        files.delete(path);
     }
 }

@@ -12,21 +12,21 @@ package dev.nightjar.core.storage;
  * <p>Not to be mixed up with a <i>position</i>, {@code sequence of the segment | offset in it}, which says how far the
  * log has come.
  */
-final class Place {
+public final class Place {
 
     private static final long OFFSET_MASK = 0xffff_ffffL;
 
     private Place() {}
 
-    static long of(int fileId, long offset) {
+    public static long of(int fileId, long offset) {
         return ((long) fileId << Integer.SIZE) | offset;
     }
 
-    static int fileId(long place) {
+    public static int fileId(long place) {
         return (int) (place >>> Integer.SIZE);
     }
 
-    static long offset(long place) {
+    public static long offset(long place) {
         return place & OFFSET_MASK;
     }
 
@@ -35,11 +35,11 @@ final class Place {
         return new IllegalStateException("the index names a place that is gone: " + Long.toHexString(place));
     }
 
-    static long position(int sequence, long offset) {
+    public static long position(int sequence, long offset) {
         return ((long) sequence << Integer.SIZE) | offset;
     }
 
-    static int sequence(long position) {
+    public static int sequence(long position) {
         return (int) (position >>> Integer.SIZE);
     }
 }

@@ -8,6 +8,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,25 +40,25 @@ public final class StoredRecord {
     static final int BODY_LENGTH = 40;
 
     static final ValueLayout.OfInt INT = ValueLayout.JAVA_INT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
-    static final ValueLayout.OfLong LONG = ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
+    public static final ValueLayout.OfLong LONG = ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
     private static final ValueLayout.OfShort SHORT =
             ValueLayout.JAVA_SHORT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
 
     private final MemorySegment memory;
     private final long offset;
     private final int bodyLength;
-    private final @Nullable Segment segment;
+    private final @Nullable Verifier verifier;
 
     /** A record that needs no further verification: it is not in a file, or its frame has just been verified. */
-    StoredRecord(MemorySegment memory, long offset) {
+    public StoredRecord(MemorySegment memory, long offset) {
         this(memory, offset, null);
     }
 
-    StoredRecord(MemorySegment memory, long offset, @Nullable Segment segment) {
+    public StoredRecord(MemorySegment memory, long offset, @Nullable Verifier verifier) {
         this.memory = memory;
         this.offset = offset;
         this.bodyLength = memory.get(INT, offset + BODY_LENGTH);
-        this.segment = segment;
+        this.verifier = verifier;
     }
 
     /**
@@ -67,13 +68,13 @@ public final class StoredRecord {
      * @throws java.io.UncheckedIOException caused by a {@link CorruptStoreException} on a mismatch
      */
     public void verifyBody(int from, int count) {
-        if (segment == null) {
+        if (verifier == null) {
             return;
         }
         if (RecordChecksum.isLarge(bodyLength) && from + count > prefixLength()) {
-            segment.verifyBlocks(bodyOffset() + from, bodyOffset() + from + count);
+            verifier.verifyBlocks(bodyOffset() + from, bodyOffset() + from + count);
         } else {
-            segment.verifyRecord(offset);
+            verifier.verifyRecord(offset);
         }
     }
 
@@ -198,5 +199,79 @@ public final class StoredRecord {
         byte[] bytes = new byte[length];
         MemorySegment.copy(memory, ValueLayout.JAVA_BYTE, start, bytes, 0, length);
         return bytes;
+    }
+
+    /** Verifies bytes of the segment that holds a record. Throws as {@link StoredRecord#verifyBody} does. */
+    public interface Verifier {
+        /** Verifies the record at an offset, except for a large value. */
+        void verifyRecord(long offset);
+
+        /** Verifies the bytes in {@code [from, to)}. */
+        void verifyBlocks(long from, long to);
+    }
+
+    /**
+     * The checksum in the header of a put or tombstone, which lets a read verify one record without its frame.
+     * Stateless.
+     *
+     * <p>It is the low 24 bits of a CRC32C, combined with the record's type and address. It is stored in three bytes
+     * that earlier versions write as zero and never read, so both versions read each other's files. 24 bits detect
+     * every change of one byte in up to 64 KiB.
+     *
+     * <p>It covers the whole record, except the value of a {@linkplain #isLarge large} one: most reads of such a record
+     * need only the key. A mismatch does not prove corruption, as the record may have no checksum;
+     * {@code BlockChecksums} decides.
+     */
+    public static final class RecordChecksum {
+        private static final int MAX_SMALL_BODY_BYTES = 4096;
+
+        /** The tag and length that precede a value. */
+        private static final int MAX_VALUE_HEADER_BYTES = 6;
+
+        private static final long ADDRESS_HASH = 0x9e3779b97f4a7c15L;
+
+        private RecordChecksum() {}
+
+        /** Whether the value of a record with this body length is outside the checksum. */
+        static boolean isLarge(int bodyLength) {
+            return bodyLength > MAX_SMALL_BODY_BYTES;
+        }
+
+        /**
+         * Returns the end of the covered bytes. It is past the header and within the limit even if the header is
+         * corrupt.
+         */
+        public static long coveredEnd(MemorySegment memory, long offset, long limit) {
+            int body = memory.get(StoredRecord.INT, offset + StoredRecord.BODY_LENGTH);
+            long covered = isLarge(body)
+                    ? Math.min(
+                            body,
+                            (long) memory.get(StoredRecord.INT, offset + StoredRecord.PREFIX_LENGTH)
+                                    + MAX_VALUE_HEADER_BYTES)
+                    : body;
+            return Math.min(limit, offset + StoredRecord.HEADER_BYTES + Math.max(0, covered));
+        }
+
+        /** Stores the checksum of a complete change. */
+        static void write(MemorySegment memory, long offset, long address) {
+            long end = coveredEnd(memory, offset, memory.byteSize());
+            memory.set(StoredRecord.INT, offset, firstWord(memory, offset, end, address));
+        }
+
+        /** Whether the record has a checksum that matches its bytes up to {@link #coveredEnd}. */
+        public static boolean matches(MemorySegment memory, long offset, long end, long address) {
+            int stored = memory.get(StoredRecord.INT, offset);
+            return stored >>> Byte.SIZE != 0 && stored == firstWord(memory, offset, end, address);
+        }
+
+        /** Returns the first four bytes of the record as they should be: its type, then the checksum. */
+        private static int firstWord(MemorySegment memory, long offset, long end, long address) {
+            CRC32C crc = new CRC32C();
+            crc.update(memory.asSlice(offset + Integer.BYTES, end - offset - Integer.BYTES)
+                    .asByteBuffer());
+            int type = Byte.toUnsignedInt(memory.get(ValueLayout.JAVA_BYTE, offset));
+            int checksum = (int) crc.getValue() ^ type ^ (int) ((address * ADDRESS_HASH) >>> Integer.SIZE);
+            return checksum << Byte.SIZE | type;
+        }
     }
 }

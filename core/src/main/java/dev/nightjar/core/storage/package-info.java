@@ -8,7 +8,7 @@
  * and that the applied index in a frame agrees with the records before it.
  *
  * <p>The apply thread appends; any thread reads what has been appended; a background executor syncs sealed segments.
- * Depends on nothing of the project. Start reading at {@link dev.nightjar.core.storage.SegmentLog}.
+ * Depends on nothing of the project. Start reading at {@link dev.nightjar.core.storage.log.SegmentLog}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.core.storage;

@@ -20,10 +20,11 @@ import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.AuthContent;
 import dev.nightjar.core.auth.LoginObserver;
+import dev.nightjar.core.backup.StoreRestore.RestoredState;
 import dev.nightjar.core.bbolt.Bucket;
+import dev.nightjar.core.bbolt.Bucket.Pair;
 import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.core.bbolt.DatabaseImage;
-import dev.nightjar.core.bbolt.Pair;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.Change;
@@ -31,7 +32,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.core.storage.HostileFileSystem;
-import dev.nightjar.core.storage.SegmentLog;
+import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -157,8 +158,8 @@ class BackupTest {
     }
 
     /**
-     * Hashes at all revisions that can be read, and what watchers from there are told. Of the compacted revision a store
-     * knows the hash from before the compaction, and one that was restored does not.
+     * Hashes at all revisions that can be read, and what watchers from there are told. Of the compacted revision a
+     * store knows the hash from before the compaction, and one that was restored does not.
      */
     private static List<String> history(MvccStore store) {
         List<String> history = new ArrayList<>();
@@ -318,7 +319,10 @@ class BackupTest {
         assertThat(history(store)).isEqualTo(raised);
     }
 
-    /** Until etcd 3.5 the file tells neither its version nor the newest term, and a lease has no other time than its whole. */
+    /**
+     * Until etcd 3.5 the file tells neither its version nor the newest term, and a lease has no other time than its
+     * whole.
+     */
     @Test
     void a_file_of_an_old_etcd_is_restored_also_in_the_middle_of_a_compaction() throws IOException {
         List<Pair> changes = List.of(

@@ -7,6 +7,7 @@ package dev.nightjar.core.bbolt;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.core.bbolt.Bucket.Pair;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -130,7 +131,7 @@ class DatabaseTest {
                 assertThat(found.isLeaf() || found.count() > 1)
                         .as(count + " pairs")
                         .isTrue();
-                at += PageWriter.PAGE_BYTES * (1 + page.get(PageFormat.INT, PageFormat.OVERFLOW));
+                at += PageWriter.PAGE_BYTES * (1 + page.get(Page.INT, Page.OVERFLOW));
             }
         }
     }

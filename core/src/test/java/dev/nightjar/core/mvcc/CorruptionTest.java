@@ -19,7 +19,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.HostileFileSystem;
-import dev.nightjar.core.storage.SegmentLog;
+import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;

@@ -16,12 +16,12 @@ import static dev.nightjar.core.mvcc.StoreSteps.putMany;
 import static dev.nightjar.core.mvcc.StoreSteps.range;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.common.fs.OpenMode;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.core.storage.HostileFileSystem;
 import dev.nightjar.core.storage.ImageReader;
 import dev.nightjar.core.storage.ImageWriter;
 import dev.nightjar.core.storage.RecordStore;
-import dev.nightjar.core.storage.SegmentLog;
+import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

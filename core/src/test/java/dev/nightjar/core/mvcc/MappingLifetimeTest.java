@@ -19,8 +19,8 @@ import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.mvcc.Change.RetainedChanges;
 import dev.nightjar.core.mvcc.offline.StoreCheck;
 import dev.nightjar.core.mvcc.offline.StoreFigures;
-import dev.nightjar.core.storage.Checkpoints;
-import dev.nightjar.core.storage.SegmentLog;
+import dev.nightjar.core.storage.log.Checkpoint;
+import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.DirectoryStream;
@@ -277,7 +277,7 @@ class MappingLifetimeTest {
         assertThat(StoreCheck.check(FileSystem.real(), directory, _ -> {})).isPositive();
         assertThat(StoreCheck.checkCheckpoint(FileSystem.real(), checkpoint, _ -> {}))
                 .isPositive();
-        Checkpoints.check(FileSystem.real(), checkpoint);
+        Checkpoint.check(FileSystem.real(), checkpoint);
 
         assertThat(filesInUse()).isEmpty();
         open();

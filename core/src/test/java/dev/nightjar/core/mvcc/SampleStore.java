@@ -11,7 +11,7 @@ import static dev.nightjar.core.mvcc.StoreSteps.put;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.nightjar.common.fs.FileHandle;
-import dev.nightjar.common.fs.OpenMode;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.core.storage.HostileFileSystem;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;

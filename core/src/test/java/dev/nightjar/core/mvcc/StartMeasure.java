@@ -7,7 +7,7 @@ package dev.nightjar.core.mvcc;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.core.storage.SegmentLog;
+import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.ByteBuffer;

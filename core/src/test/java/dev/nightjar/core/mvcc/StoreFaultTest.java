@@ -8,8 +8,8 @@ import static dev.nightjar.core.mvcc.StoreSteps.options;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.storage.HostileFileSystem;
-import dev.nightjar.core.storage.SegmentLog;
 import dev.nightjar.core.storage.StoreFailedException;
+import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;

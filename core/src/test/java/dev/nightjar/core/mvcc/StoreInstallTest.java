@@ -10,8 +10,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.core.storage.HostileFileSystem;
-import dev.nightjar.core.storage.SegmentLog;
 import dev.nightjar.core.storage.StoreFailedException;
+import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Random;
@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * A store that writes, and one that is behind and gets its snapshots, on a disk that may fail at any operation: whatever
- * happens, the second is as it was or as the snapshot, and who has begun to read ends with what there was.
+ * A store that writes, and one that is behind and gets its snapshots, on a disk that may fail at any operation:
+ * whatever happens, the second is as it was or as the snapshot, and who has begun to read ends with what there was.
  */
 @Tag("full")
 class StoreInstallTest {

@@ -6,20 +6,21 @@ package dev.nightjar.core.storage;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.nightjar.core.storage.Frame.RecordFields;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
 /** Short words for what tests do with a log: keys and values as text, each put its own frame. */
-final class LogSteps {
+public final class LogSteps {
 
     private LogSteps() {}
 
-    static FrameInfo info(long applied, long revision) {
+    public static FrameInfo info(long applied, long revision) {
         return new FrameInfo(applied, 1, revision, -1);
     }
 
-    static long put(Frame frame, long revision, String key, String value) {
+    public static long put(Frame frame, long revision, String key, String value) {
         long place = frame.nextPlace();
         RecordFields fields = new RecordFields();
         fields.revision = revision;
@@ -30,13 +31,13 @@ final class LogSteps {
     }
 
     /** Appends a frame of one put; the applied index is the revision. */
-    static void append(RecordStore log, long revision, String key, String value) {
+    public static void append(RecordStore log, long revision, String key, String value) {
         Frame frame = log.begin();
         put(frame, revision, key, value);
         log.append(frame, info(revision, revision));
     }
 
-    static List<String> all(RecordStore log) {
+    public static List<String> all(RecordStore log) {
         List<String> found = new ArrayList<>();
         try (RecordStore.Snapshot snapshot = log.snapshot()) {
             snapshot.scan(0, Long.MAX_VALUE - 1, record -> found.add(text(record)));
@@ -44,14 +45,14 @@ final class LogSteps {
         return found;
     }
 
-    static String text(RecordStore log, long place) {
+    public static String text(RecordStore log, long place) {
         try (RecordStore.Snapshot snapshot = log.snapshot()) {
             StoredRecord record = snapshot.read(place);
             return record == null ? "gone" : text(record);
         }
     }
 
-    static String text(StoredRecord record) {
+    public static String text(StoredRecord record) {
         int prefix = record.prefixLength();
         byte[] body = record.body();
         int skip = prefix == body.length

@@ -12,9 +12,9 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Applier;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.storage.Checkpoints;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.RecordStore.PendingCheckpoint;
+import dev.nightjar.core.storage.log.Checkpoint;
 import dev.nightjar.server.node.datadir.PeerHello;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import dev.nightjar.server.node.proposal.Completions;
@@ -198,13 +198,13 @@ final class NodeStateMachine implements StateMachine {
 
     @Override
     public void checkSnapshot(Path directory) throws IOException {
-        Checkpoints.check(FileSystem.real(), directory);
+        Checkpoint.check(FileSystem.real(), directory);
     }
 
     @Override
     public void loadSnapshot(Path directory, long lastIncludedIndex) throws IOException {
         // Not the engine's index: what lies between the two are entries of its own, which the store never sees.
-        FrameInfo end = Checkpoints.endOf(FileSystem.real(), directory);
+        FrameInfo end = Checkpoint.endOf(FileSystem.real(), directory);
         requireSameHistory(end, directory);
         long snapshotEnd = end.appliedIndex();
         if (snapshotEnd <= store.appliedIndex()) {

@@ -23,7 +23,7 @@ import dev.nightjar.core.auth.LoginObserver;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
-import dev.nightjar.core.storage.Checkpoints;
+import dev.nightjar.core.storage.log.Checkpoint;
 import dev.nightjar.core.watch.WatchLimits;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchableStore;
@@ -350,8 +350,8 @@ final class NodeStateMachineTest {
         deferred.forEach(Runnable::run);
 
         assertThat(saved).isCompleted();
-        assertThat(Checkpoints.appliedIndexOf(FileSystem.real(), snapshot)).isEqualTo(4);
-        Checkpoints.check(FileSystem.real(), snapshot);
+        assertThat(Checkpoint.endOf(FileSystem.real(), snapshot).appliedIndex()).isEqualTo(4);
+        Checkpoint.check(FileSystem.real(), snapshot);
     }
 
     @Test

@@ -8,8 +8,8 @@ import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.core.mvcc.ChangeWord;
 import dev.nightjar.core.mvcc.KeyIndex;
 import dev.nightjar.core.storage.Frame;
+import dev.nightjar.core.storage.Frame.RecordFields;
 import dev.nightjar.core.storage.FrameInfo;
-import dev.nightjar.core.storage.RecordFields;
 import dev.nightjar.core.storage.RecordStore;
 import java.io.IOException;
 

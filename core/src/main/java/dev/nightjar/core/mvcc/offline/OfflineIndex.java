@@ -11,7 +11,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.StoreReplay;
 import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.ImageReader;
-import dev.nightjar.core.storage.StoredLog;
+import dev.nightjar.core.storage.log.StoredLog;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 

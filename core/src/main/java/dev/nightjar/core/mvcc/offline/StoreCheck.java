@@ -5,12 +5,12 @@
 package dev.nightjar.core.mvcc.offline;
 
 import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.core.storage.CheckResult;
 import dev.nightjar.core.storage.CorruptStoreException;
-import dev.nightjar.core.storage.Finding;
 import dev.nightjar.core.storage.ImageReader;
-import dev.nightjar.core.storage.LogCheck;
-import dev.nightjar.core.storage.StoredLog;
+import dev.nightjar.core.storage.log.CheckResult;
+import dev.nightjar.core.storage.log.CheckResult.Finding;
+import dev.nightjar.core.storage.log.LogCheck;
+import dev.nightjar.core.storage.log.StoredLog;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.file.Path;

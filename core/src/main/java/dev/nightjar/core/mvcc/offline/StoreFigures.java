@@ -9,7 +9,7 @@ import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.ImageReader;
-import dev.nightjar.core.storage.StoredLog;
+import dev.nightjar.core.storage.log.StoredLog;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Iterator;

@@ -20,12 +20,12 @@ import static dev.nightjar.core.mvcc.StoreSteps.put;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.common.fs.FileHandle;
-import dev.nightjar.common.fs.OpenMode;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.storage.CheckResult;
-import dev.nightjar.core.storage.Finding;
 import dev.nightjar.core.storage.HostileFileSystem;
 import dev.nightjar.core.storage.StoreFailedException;
+import dev.nightjar.core.storage.log.CheckResult;
+import dev.nightjar.core.storage.log.CheckResult.Finding;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

@@ -18,7 +18,7 @@ import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.storage.SegmentLog;
+import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.server.node.NodeSettings;
 import java.io.IOException;
 import java.nio.file.Path;

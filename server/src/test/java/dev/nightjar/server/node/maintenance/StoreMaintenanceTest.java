@@ -10,7 +10,7 @@ import dev.nightjar.common.Throttle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.WriteTxn;
-import dev.nightjar.core.storage.SegmentLog;
+import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.server.TestStore;
 import dev.nightjar.server.node.maintenance.StoreMaintenance.PhysicalCompaction;
 import dev.nightjar.server.node.proposal.ManualSchedule;

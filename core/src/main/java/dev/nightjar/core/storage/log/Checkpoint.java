@@ -1,0 +1,145 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.storage.log;
+
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.ReadOnlyFileSystem;
+import dev.nightjar.core.storage.CorruptStoreException;
+import dev.nightjar.core.storage.FrameInfo;
+import dev.nightjar.core.storage.log.CheckResult.Finding;
+import dev.nightjar.core.storage.segment.Segment;
+import dev.nightjar.core.storage.segment.SegmentHeader;
+import dev.nightjar.core.storage.segment.SegmentName;
+import dev.nightjar.core.storage.segment.SegmentTable;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/**
+ * The file {@code checkpoint} of a copy of the log: it is written last, and says where the log ends, so that neither a
+ * missing nor a shortened segment goes unnoticed.
+ *
+ * @param endPosition how far the log has come with the end of the last segment
+ * @param last what the newest frame says
+ */
+public record Checkpoint(long endPosition, FrameInfo last) {
+
+    private static final String FILE = "checkpoint";
+    private static final String END = "end";
+    private static final String APPLIED_INDEX = "applied-index";
+    private static final String APPLIED_TERM = "applied-term";
+    private static final String REVISION = "revision";
+    private static final String COMPACTED = "compacted-revision";
+
+    /**
+     * Hard-links all segments but the active one, and the image. The copy counts once it is {@link #complete}.
+     *
+     * @param target an empty directory
+     */
+    static Checkpoint link(FileSystem files, SegmentTable table, Images images, Path target) throws IOException {
+        int shared = table.count() - 2;
+        for (int i = 0; i <= shared; i++) {
+            Path path = table.get(i).path();
+            files.link(target.resolve(String.valueOf(path.getFileName())), path);
+        }
+        images.link(target);
+        FrameInfo last = table.get(shared + 1).header().before();
+        return new Checkpoint(table.get(shared).endPosition(), last);
+    }
+
+    /** Writes the manifest. The linked segments must be sealed and durable. */
+    void complete(FileSystem files, Path directory) throws IOException {
+        files.syncDirectory(directory);
+        Map<String, String> values = new LinkedHashMap<>();
+        values.put(END, HexFormat.of().toHexDigits(endPosition));
+        values.put(APPLIED_INDEX, Long.toString(last.appliedIndex()));
+        values.put(APPLIED_TERM, Long.toString(last.appliedTerm()));
+        values.put(REVISION, Long.toString(last.revision()));
+        values.put(COMPACTED, Long.toString(last.compactedRevision()));
+        TextFile.write(files, directory.resolve(FILE), FILE, values);
+    }
+
+    static Checkpoint read(FileSystem files, Path directory) throws IOException {
+        Path path = directory.resolve(FILE);
+        if (!files.exists(path)) {
+            throw new CorruptStoreException(path, 0, "the file is missing: the checkpoint is not complete");
+        }
+        Map<String, String> values = TextFile.read(files, path, FILE);
+        try {
+            return new Checkpoint(
+                    HexFormat.fromHexDigitsToLong(text(values, END)),
+                    new FrameInfo(
+                            Long.parseLong(text(values, APPLIED_INDEX)),
+                            Long.parseLong(text(values, APPLIED_TERM)),
+                            Long.parseLong(text(values, REVISION)),
+                            Long.parseLong(text(values, COMPACTED))));
+        } catch (IllegalArgumentException e) {
+            throw new CorruptStoreException(path, 0, "a number is missing or malformed");
+        }
+    }
+
+    /** Returns the state at the end of a checkpoint according to its manifest, without verifying the segments. */
+    public static FrameInfo endOf(FileSystem files, Path directory) throws IOException {
+        return read(files, directory).last;
+    }
+
+    /**
+     * Verifies every byte of a checkpoint's segments.
+     *
+     * @throws CorruptStoreException if a store would reject the checkpoint
+     */
+    public static void check(FileSystem files, Path directory) throws IOException {
+        var _ = requireWhole(files, directory);
+    }
+
+    /** Checks every byte of the copy in a directory and changes nothing; the files are closed again. */
+    Recovery.Result inspect(FileSystem files, Path directory) throws IOException {
+        Recovery.Result found = Recovery.inspect(new ReadOnlyFileSystem(files), directory, endPosition, true);
+        found.close();
+        Segment end = found.segments().getLast();
+        if (end.endPosition() != endPosition || !found.last().equals(last)) {
+            throw new CorruptStoreException(end.path(), end.end(), "the log does not end where the checkpoint does");
+        }
+        return found;
+    }
+
+    /** Checks a checkpoint, in which nothing may be left to repair: its files are shared with whoever made it. */
+    private static Recovery.Result requireWhole(FileSystem files, Path checkpoint) throws IOException {
+        Recovery.Result inspection = read(files, checkpoint).inspect(files, checkpoint);
+        if (!inspection.findings().isEmpty()) {
+            Finding finding = inspection.findings().getFirst();
+            throw new CorruptStoreException(Path.of(finding.file()), finding.offset(), finding.what());
+        }
+        return inspection;
+    }
+
+    /** Checks a checkpoint and makes its files, by hard links, a log in a data directory that does not count yet. */
+    static Path unpack(FileSystem files, Path checkpoint, StoreDirectory store) throws IOException {
+        Recovery.Result source = requireWhole(files, checkpoint);
+        Segment last = source.segments().getLast();
+        Path data = store.createNext();
+        for (Segment segment : source.segments()) {
+            files.link(SegmentName.of(segment.header()).in(data), segment.path());
+        }
+        Path image = checkpoint.resolve(Images.NAME);
+        if (files.exists(image)) {
+            files.link(data.resolve(Images.NAME), image);
+        }
+        // What the checkpoint shares is never appended to.
+        SegmentHeader next = SegmentHeader.after(last, source.nextFileId(), source.last(), last.endPosition());
+        Segment.create(files, data, next).seal();
+        return data;
+    }
+
+    private static String text(Map<String, String> values, String name) {
+        String value = values.get(name);
+        if (value == null) {
+            throw new IllegalArgumentException(name);
+        }
+        return value;
+    }
+}

@@ -1,0 +1,426 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.storage.log;
+
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.core.storage.CorruptStoreException;
+import dev.nightjar.core.storage.FrameFormat;
+import dev.nightjar.core.storage.FrameInfo;
+import dev.nightjar.core.storage.ImageFormat.ImageHead;
+import dev.nightjar.core.storage.ImageReader;
+import dev.nightjar.core.storage.Place;
+import dev.nightjar.core.storage.log.CheckResult.Finding;
+import dev.nightjar.core.storage.log.SegmentScans.Flaw;
+import dev.nightjar.core.storage.log.SegmentScans.SegmentScan;
+import dev.nightjar.core.storage.segment.Segment;
+import dev.nightjar.core.storage.segment.SegmentHeader;
+import dev.nightjar.core.storage.segment.SegmentName;
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Reads the segments of a directory, verifies all but the sealed ones that the image lists, and decides what to do
+ * about damage. One thread, once.
+ *
+ * <p>A segment is mapped only when it is known how far it has been written, and only so far.
+ *
+ * <p>A crash of the machine may lose, in any order, what had not been synced; everything else is damage that the log
+ * must not be opened with. Every frame says how far the log was durable when it was written. So at the first bad place:
+ *
+ * <pre>
+ *   some frame or header anywhere says "durable up to" beyond it   the bytes were safe once: damage, refuse
+ *   none does                                                      a crash took them: cut there, drop what follows
+ * </pre>
+ * What is cut is replayed from the consensus log, which is kept from the last durable frame on.
+ */
+final class Recovery {
+
+    private static final Logger LOG = LoggerFactory.getLogger(Recovery.class);
+
+    private static final MemorySegment ZEROS = MemorySegment.ofArray(new long[512]);
+
+    private static final String CORRUPTION_MARKER = "corrupt";
+    private static final String MARKER_SYNCED = "synced";
+
+    /** A single read is limited to less than 2 GiB. */
+    static final int MAX_READ_BYTES = 64 << 20;
+
+    private final FileSystem files;
+    private final Path directory;
+    private final List<Segment> segments = new ArrayList<>();
+    /** Files whose content is in a packed file that has been loaded. */
+    private final List<SegmentName> replaced = new ArrayList<>();
+
+    /** Whether to change anything on disk. */
+    private final boolean repairing;
+
+    private FrameInfo last = FrameInfo.FRESH;
+    private long syncedPosition;
+    /** What would be cut off, if nothing is to be changed; null if nothing. */
+    private @Nullable Damage torn;
+
+    /**
+     * @param syncedPosition what is known from elsewhere to have been durable, 0 if nothing
+     */
+    private Recovery(FileSystem files, Path directory, long syncedPosition, boolean repairing) {
+        this.files = files;
+        this.repairing = repairing;
+        this.directory = directory;
+        this.syncedPosition = syncedPosition;
+    }
+
+    /**
+     * @param segments all segments, files open, at least one
+     * @param last what the newest frame says
+     * @param nextFileId lowest id that no file has or had
+     */
+    record Result(List<Segment> segments, FrameInfo last, int nextFileId, List<Finding> findings) {
+
+        /** Unmaps and closes all segments. */
+        void close() throws IOException {
+            Segment.closeAll(segments);
+        }
+    }
+
+    /**
+     * Opens a log, repairs what a crash may have done and removes files that are of no use any more.
+     *
+     * @param image what is there beside the log, null if there is none
+     * @param helpers may scan files ahead of the caller
+     */
+    static Result recover(FileSystem files, Path directory, @Nullable ImageReader image, Executor helpers)
+            throws IOException {
+        long durable =
+                Math.max(image == null ? 0 : image.end().syncedPosition(), markerSyncedPosition(files, directory));
+        boolean marked = files.exists(directory.resolve(CORRUPTION_MARKER));
+        Recovery recovery = new Recovery(files, directory, durable, true);
+        Result result = recovery.run(image == null || marked ? null : image.head(), helpers);
+        boolean complete = false;
+        try {
+            requireTail(result);
+            if (marked) {
+                LOG.warn(
+                        "corruption was found in {} before this start, but all segments now match their checksums",
+                        directory);
+                files.delete(directory.resolve(CORRUPTION_MARKER));
+            }
+            recovery.deleteUnusedFiles();
+            complete = true;
+            return result;
+        } finally {
+            if (!complete) {
+                result.close();
+            }
+        }
+    }
+
+    private void deleteUnusedFiles() throws IOException {
+        for (SegmentName name : replaced) {
+            files.delete(name.in(directory));
+        }
+        for (String name : files.list(directory)) {
+            if (name.endsWith(SegmentName.TEMPORARY_SUFFIX)) {
+                files.delete(directory.resolve(name));
+            }
+        }
+    }
+
+    private static void requireTail(Result result) throws IOException {
+        Segment tail = result.segments().getLast();
+        if (tail.header().isPacked()) {
+            result.close();
+            throw new CorruptStoreException(tail.path(), tail.end(), "the segment behind this one is missing");
+        }
+    }
+
+    /**
+     * Looks at a log and changes nothing.
+     *
+     * @param isCopy whether it is a checkpoint, to which nothing will be appended
+     * @throws CorruptStoreException if a start would refuse it
+     */
+    static Result inspect(FileSystem files, Path directory, long syncedPosition, boolean isCopy) throws IOException {
+        List<String> names = files.list(directory);
+        Recovery recovery = new Recovery(files, directory, syncedPosition, false);
+        Result result = recovery.run(null, Runnable::run);
+        if (!isCopy) {
+            requireTail(result);
+        }
+        List<Finding> findings = new ArrayList<>();
+        Damage damage = recovery.torn;
+        if (damage != null) {
+            findings.add(Finding.cutAtStart(damage.file, damage.offset, damage.what));
+        }
+        for (SegmentName name : recovery.replaced) {
+            findings.add(Finding.cutAtStart(name.in(directory), 0, "a file that a packed one has taken the place of"));
+        }
+        for (String name : names) {
+            if (name.endsWith(SegmentName.TEMPORARY_SUFFIX)) {
+                findings.add(Finding.cutAtStart(directory.resolve(name), 0, "a file that was never completed"));
+            }
+        }
+        return new Result(result.segments, result.last, result.nextFileId, List.copyOf(findings));
+    }
+
+    /**
+     * The first bad place.
+     *
+     * @param position where it is in the log
+     * @param segment the segment whose end it is to become; null if the whole file is useless
+     */
+    private record Damage(long position, @Nullable Segment segment, Path file, long offset, String what) {}
+
+    private Result run(@Nullable ImageHead image, Executor helpers) throws IOException {
+        boolean complete = false;
+        List<SegmentName> names = names(files, directory);
+        try (SegmentScans scans = new SegmentScans(files, directory, names, image, helpers)) {
+            int nextFileId = 1;
+            for (SegmentName name : names) {
+                nextFileId = Math.max(nextFileId, name.fileId() + 1);
+            }
+            Damage damage = null;
+            for (int i = 0; i < names.size() && damage == null; i++) {
+                SegmentName name = names.get(i);
+                if (!segments.isEmpty()
+                        && name.firstSequence() <= segments.getLast().header().lastSequence()) {
+                    scans.skip();
+                    replaced.add(name);
+                    continue;
+                }
+                damage = load(scans.next());
+                if (damage != null) {
+                    repair(damage, names.subList(i, names.size()));
+                }
+            }
+            Result result = new Result(List.copyOf(segments), last, nextFileId, List.of());
+            complete = true;
+            return result;
+        } finally {
+            if (!complete) {
+                Segment.closeAll(segments);
+            }
+        }
+    }
+
+    /** The segments of a directory in the order of the log, those that have been replaced too. */
+    static List<SegmentName> names(FileSystem files, Path directory) throws IOException {
+        List<SegmentName> names = new ArrayList<>();
+        for (String name : files.list(directory)) {
+            SegmentName parsed = SegmentName.parse(name);
+            if (parsed != null) {
+                names.add(parsed);
+            }
+        }
+        if (names.isEmpty()) {
+            throw new CorruptStoreException(directory, 0, "there is no segment");
+        }
+        Collections.sort(names);
+        return names;
+    }
+
+    private @Nullable Damage load(SegmentScan scan) throws IOException {
+        Damage damage = checkHeader(scan);
+        Segment segment = scan.segment();
+        if (damage != null || segment == null) {
+            scan.discard();
+            // The first header was durable before the directory counted as a store, and a packed file before it got its
+            // name: no crash takes them.
+            if (segments.isEmpty() || scan.name().packed()) {
+                throw new CorruptStoreException(scan.path(), 0, damage == null ? "no header" : damage.what);
+            }
+            return damage;
+        }
+        segments.add(segment);
+        syncedPosition = Math.max(syncedPosition, scan.syncedPosition());
+        last = scan.last();
+        Flaw flaw = scan.flaw();
+        if (segment.header().isPacked()
+                && (flaw != null || segment.end() != segment.header().length())) {
+            throw new CorruptStoreException(
+                    scan.path(), segment.end(), flaw == null ? "the end is missing" : flaw.what());
+        }
+        segment.mapWritten();
+        return flaw == null ? null : damage(segment, flaw.offset(), flaw.what());
+    }
+
+    private @Nullable Damage checkHeader(SegmentScan scan) {
+        Path path = scan.path();
+        long position = Place.position(scan.name().firstSequence(), 0);
+        if (scan.segment() == null) {
+            return new Damage(
+                    position,
+                    null,
+                    path,
+                    0,
+                    scan.flaw() == null ? "no header" : scan.flaw().what());
+        }
+        SegmentHeader header = scan.segment().header();
+        if (segments.isEmpty()) {
+            return header.firstSequence() == SegmentHeader.FIRST_SEQUENCE
+                    ? null
+                    : new Damage(position, null, path, 0, "the segments before this one are missing");
+        }
+        Segment before = segments.getLast();
+        if (before.header().storeId() != header.storeId()) {
+            return new Damage(position, null, path, 0, "the segment belongs to another store");
+        }
+        boolean follows = header.firstSequence() == before.header().lastSequence() + 1
+                && (before.header().isPacked() || header.previousLength() == before.end())
+                && header.before().equals(last);
+        if (follows) {
+            return null;
+        }
+        if (before.header().isPacked()) {
+            // It is complete, so what is missing came behind it.
+            return new Damage(position, null, path, 0, "the segments before this one are missing");
+        }
+        return damage(before, before.end(), "the end of the segment is missing");
+    }
+
+    private static Damage damage(Segment segment, long offset, String what) {
+        long position = Place.position(segment.header().lastSequence(), offset);
+        return new Damage(position, segment, segment.path(), offset, what);
+    }
+
+    private void repair(Damage damage, List<SegmentName> suspects) throws IOException {
+        long storeId = segments.getFirst().header().storeId();
+        for (SegmentName name : suspects) {
+            suspect(name, storeId);
+        }
+        if (syncedPosition > damage.position || isMergeAheadOfLog()) {
+            throw new CorruptStoreException(damage.file, damage.offset, damage.what);
+        }
+        if (!repairing) {
+            torn = damage;
+            return;
+        }
+        LOG.warn(
+                "{}, offset {}: {}; it had not been synced, so a crash may have lost it: cutting the log there",
+                damage.file,
+                damage.offset,
+                damage.what);
+        cut(damage, suspects);
+    }
+
+    /**
+     * Whether a merge has dropped records because of a compaction that is not in the frames loaded so far. That
+     * compaction was synced before the merge, and replaying the consensus log without those records would diverge.
+     */
+    private boolean isMergeAheadOfLog() {
+        return segments.stream()
+                .map(Segment::header)
+                .anyMatch(header -> header.isPacked() && header.cleanRevision() > last.compactedRevision());
+    }
+
+    private void suspect(SegmentName name, long storeId) throws IOException {
+        Path path = name.in(directory);
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment memory = readFile(files, path, arena);
+            SegmentHeader header = SegmentHeader.decode(memory, path);
+            if (header != null) {
+                syncedPosition = Math.max(syncedPosition, header.syncedPosition());
+            }
+            searchFrames(memory, storeId, name.fileId());
+            if (name.packed()) {
+                // Only what is durable is packed, and all before it was durable too.
+                syncedPosition = Math.max(syncedPosition, Place.position(name.firstSequence(), 1));
+            }
+        }
+    }
+
+    /** Looks at every offset for the header of a frame that was written there. */
+    private void searchFrames(MemorySegment memory, long storeId, int fileId) {
+        for (long offset = SegmentHeader.BYTES; offset <= memory.byteSize() - FrameFormat.HEADER_BYTES; offset++) {
+            FrameFormat.Header frame =
+                    FrameFormat.readHeader(memory, offset, new FrameFormat.Origin(storeId, Place.of(fileId, offset)));
+            if (frame != null) {
+                syncedPosition = Math.max(syncedPosition, frame.syncedPosition());
+            }
+        }
+    }
+
+    private void cut(Damage damage, List<SegmentName> suspects) throws IOException {
+        for (SegmentName name : suspects.reversed()) {
+            // From the back, so that a crash in between leaves a log without holes.
+            if (segments.stream()
+                    .noneMatch(segment -> SegmentName.of(segment.header()).equals(name))) {
+                files.delete(name.in(directory));
+            }
+        }
+        files.syncDirectory(directory);
+        if (damage.segment != null) {
+            damage.segment.cut(damage.offset);
+        }
+    }
+
+    static boolean isZero(MemorySegment memory, long from) {
+        long size = memory.byteSize();
+        for (long at = from; at < size; at += ZEROS.byteSize()) {
+            long bytes = Math.min(ZEROS.byteSize(), size - at);
+            if (MemorySegment.mismatch(memory, at, at + bytes, ZEROS, 0, bytes) >= 0) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Reads a whole file into an arena. Unlike a mapping, this is safe for a file that may have holes. */
+    static MemorySegment readFile(FileSystem files, Path path, Arena arena) throws IOException {
+        try (FileHandle file = files.open(path, OpenMode.READ_WRITE)) {
+            long size = file.size();
+            MemorySegment memory = arena.allocate(size, Long.BYTES);
+            for (long offset = 0; offset < size; offset += MAX_READ_BYTES) {
+                long bytes = Math.min(MAX_READ_BYTES, size - offset);
+                if (file.readFully(memory.asSlice(offset, bytes).asByteBuffer(), offset) < bytes) {
+                    throw new IOException(path + " was truncated while being read");
+                }
+            }
+            return memory;
+        }
+    }
+
+    /**
+     * Writes the file {@code corrupt} next to the segments. While it exists, recovery verifies every segment, so a
+     * restart does not hide the corruption. If the write fails, the scrubber finds the corruption again.
+     *
+     * @param syncedPosition how far the log is durable, so that recovery does not mistake the corruption for a torn
+     *     write
+     */
+    static void writeCorruptionMarker(
+            FileSystem files, Path directory, CorruptStoreException finding, long syncedPosition) {
+        Map<String, String> values = new LinkedHashMap<>();
+        values.put("file", String.valueOf(Path.of(finding.file()).getFileName()));
+        values.put("offset", Long.toString(finding.offset()));
+        values.put(MARKER_SYNCED, HexFormat.of().toHexDigits(syncedPosition));
+        try {
+            TextFile.write(files, directory.resolve(CORRUPTION_MARKER), CORRUPTION_MARKER, values);
+        } catch (IOException e) {
+            LOG.warn("failed to mark the store as corrupt: {}", e.getMessage());
+        }
+    }
+
+    /** Returns the synced position stored in the corruption marker, or 0 if there is no marker. */
+    static long markerSyncedPosition(FileSystem files, Path directory) throws IOException {
+        Path marker = directory.resolve(CORRUPTION_MARKER);
+        return files.exists(marker)
+                ? HexFormat.fromHexDigitsToLong(
+                        TextFile.read(files, marker, CORRUPTION_MARKER).getOrDefault(MARKER_SYNCED, "0"))
+                : 0;
+    }
+}

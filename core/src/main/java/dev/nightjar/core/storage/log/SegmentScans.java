@@ -1,0 +1,303 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.storage.log;
+
+import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.core.storage.CorruptStoreException;
+import dev.nightjar.core.storage.FrameFormat;
+import dev.nightjar.core.storage.FrameInfo;
+import dev.nightjar.core.storage.ImageFormat.ImageHead;
+import dev.nightjar.core.storage.ImageFormat.SealedSegment;
+import dev.nightjar.core.storage.Place;
+import dev.nightjar.core.storage.segment.Segment;
+import dev.nightjar.core.storage.segment.SegmentHeader;
+import dev.nightjar.core.storage.segment.SegmentName;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The scans of a log's files, handed out in the order of the log. Belongs to the thread that opens the log; helpers
+ * scan files ahead of it where the file system has use for that. What they do is over when this is closed.
+ */
+final class SegmentScans implements AutoCloseable {
+
+    private final FileSystem files;
+    private final Path directory;
+    private final List<SegmentName> names;
+    private final @Nullable ImageHead image;
+    private final List<CompletableFuture<SegmentScan>> scans = new ArrayList<>();
+    private final FileWindow callerWindow = new FileWindow();
+
+    /** Number of the first file that nobody has begun. */
+    private final AtomicInteger begun = new AtomicInteger();
+
+    private int next;
+
+    /**
+     * @param image as in {@link SegmentScan#of}
+     * @param helpers runs scans ahead; it may do so late, or at once on the caller's thread
+     */
+    SegmentScans(
+            FileSystem files, Path directory, List<SegmentName> names, @Nullable ImageHead image, Executor helpers) {
+        this.files = files;
+        this.directory = directory;
+        this.names = names;
+        this.image = image;
+        names.forEach(name -> scans.add(new CompletableFuture<>()));
+        for (int i = 1; i < Math.min(files.readParallelism(), names.size()); i++) {
+            helpers.execute(() -> {
+                FileWindow own = new FileWindow();
+                while (scanAhead(own)) {}
+            });
+        }
+    }
+
+    /** Scans the first file that nobody has begun; false if there is none. */
+    private boolean scanAhead(FileWindow through) {
+        int number = begun.getAndIncrement();
+        if (number >= names.size()) {
+            return false;
+        }
+        CompletableFuture<SegmentScan> result = scans.get(number);
+        try {
+            result.complete(scan(names.get(number), through));
+        } catch (IOException | RuntimeException | Error e) {
+            result.completeExceptionally(e);
+        }
+        return true;
+    }
+
+    /**
+     * Reads a file.
+     *
+     * @param window through which
+     * @param image the head of the log's image, null if there is none: whoever made it had read or written all records
+     *     before its position, so that of the frames there only the checksums are looked at, and of the sealed
+     *     segments that it lists only header and length are
+     * @throws CorruptStoreException if it can never have been written like this
+     */
+    private SegmentScan scan(SegmentName name, FileWindow window) throws IOException {
+        Path path = name.in(directory);
+        FileHandle file = files.open(path, OpenMode.READ_WRITE);
+        Segment segment = null;
+        try {
+            window.open(file, path);
+            SegmentHeader header =
+                    SegmentHeader.decode(MemorySegment.ofBuffer(window.at(0, SegmentHeader.BYTES)), path);
+            if (header == null) {
+                return foreign(name, path, "the segment header is damaged or foreign");
+            }
+            if (!SegmentName.of(header).equals(name)) {
+                return foreign(name, path, "the segment header belongs to " + SegmentName.of(header));
+            }
+            Segment candidate = new Segment(header, path, file);
+            SealedSegment known = image == null || image.storeId() != header.storeId()
+                    ? null
+                    : image.sealed().get(header.fileId());
+            SegmentScan scan;
+            if (known != null && known.end() == window.size()) {
+                candidate.restore(known);
+                scan = new SegmentScan(name, path, candidate, known.last(), header.syncedPosition(), null);
+            } else {
+                scan = walk(candidate, name, window);
+            }
+            segment = candidate;
+            return scan;
+        } finally {
+            if (segment == null) {
+                file.close();
+            }
+        }
+    }
+
+    private static SegmentScan foreign(SegmentName name, Path path, String what) {
+        return new SegmentScan(name, path, null, FrameInfo.FRESH, 0, new Flaw(0, what));
+    }
+
+    /** Checks frame by frame; what is behind the last one has to be zeros. */
+    private SegmentScan walk(Segment segment, SegmentName name, FileWindow window) throws IOException {
+        SegmentHeader header = segment.header();
+        FrameInfo last = header.before();
+        long syncedPosition = header.syncedPosition();
+        long knownPosition = image == null || image.storeId() != header.storeId() ? 0 : image.position();
+        long offset = SegmentHeader.BYTES;
+        Flaw flaw = null;
+        while (true) {
+            FrameFormat.Header frame =
+                    FrameFormat.readHeader(window.at(offset, FrameFormat.HEADER_BYTES), segment.origin(offset));
+            if (frame == null) {
+                flaw = isZero(window, offset) ? null : new Flaw(offset, "the frame header is damaged");
+                break;
+            }
+            syncedPosition = Math.max(syncedPosition, frame.syncedPosition());
+            boolean known = Place.position(header.lastSequence(), offset) < knownPosition;
+            if (!FrameFormat.isPayloadValid(window.at(offset, frame.totalBytes()), frame, known)) {
+                flaw = new Flaw(offset, "the frame does not match its checksum");
+                break;
+            }
+            FrameInfo info = frame.info();
+            if (info.revision() < last.revision() || info.appliedIndex() < last.appliedIndex()) {
+                throw new CorruptStoreException(segment.path(), offset, "the frame is older than the one before");
+            }
+            segment.frameAdded(offset, offset + frame.totalBytes(), info.revision());
+            last = info;
+            offset += frame.totalBytes();
+        }
+        return new SegmentScan(name, segment.path(), segment, last, syncedPosition, flaw);
+    }
+
+    private static boolean isZero(FileWindow window, long from) throws IOException {
+        for (long at = from; at < window.size(); ) {
+            MemorySegment piece = MemorySegment.ofBuffer(window.at(at, 1));
+            if (!Recovery.isZero(piece, 0)) {
+                return false;
+            }
+            at += piece.byteSize();
+        }
+        return true;
+    }
+
+    /** The scan of the next file; the caller owns its segment. */
+    SegmentScan next() throws IOException {
+        CompletableFuture<SegmentScan> wanted = scans.get(next);
+        while (!wanted.isDone() && scanAhead(callerWindow)) {}
+        SegmentScan scan;
+        try {
+            scan = wanted.join();
+        } catch (CompletionException e) {
+            switch (e.getCause()) {
+                case IOException failure -> throw failure;
+                case null, default -> throw new IllegalStateException("a segment could not be scanned", e);
+            }
+        }
+        scans.set(next++, CompletableFuture.failedFuture(new IllegalStateException("handed out")));
+        return scan;
+    }
+
+    /** Passes over the next file. */
+    void skip() {
+        next++;
+    }
+
+    /** Waits for what is being scanned, and closes the files that were not handed out. */
+    @Override
+    public void close() throws IOException {
+        int end = Math.min(begun.getAndSet(names.size()), names.size());
+        for (int i = 0; i < end; i++) {
+            SegmentScan scan = scans.get(i).exceptionally(failure -> null).join();
+            if (scan != null) {
+                scan.discard();
+            }
+        }
+    }
+
+    /** A place that is not what was written. */
+    record Flaw(long offset, String what) {}
+
+    /**
+     * What the file of a segment says by itself, every byte checked unless the image lists it as sealed; how it fits
+     * its neighbours is for {@link Recovery}. Immutable, but the segment's state is that of a segment nobody appends to
+     * yet.
+     *
+     * @param segment with all whole frames, its file open; null if the file has no header or that of another
+     * @param last what the newest whole frame says
+     * @param syncedPosition up to where, as headers tell, the log was durable when they were written
+     * @param flaw the first bad place, null if there is none
+     */
+    record SegmentScan(
+            SegmentName name,
+            Path path,
+            @Nullable Segment segment,
+            FrameInfo last,
+            long syncedPosition,
+            @Nullable Flaw flaw) {
+
+        /** The segment is not wanted. */
+        void discard() throws IOException {
+            if (segment != null) {
+                segment.closeFile();
+            }
+        }
+    }
+
+    /**
+     * Reads one file after the other from front to back through a piece of memory that the processor's cache holds;
+     * more only for what is longer. Used by one thread at a time. Like {@link FileImage} it asks nothing of the disk
+     * for what was never written.
+     */
+    private static final class FileWindow {
+
+        private static final int BYTES = 1 << 20;
+
+        /** From {@link #start} on; of the file are the first {@link #length} bytes. */
+        private ByteBuffer memory = ByteBuffer.allocate(0);
+
+        private @Nullable FileHandle file;
+        private Path path = Path.of("");
+        private long size;
+        private long start;
+        private int length;
+
+        /** From now on reads this file. */
+        void open(FileHandle newFile, Path newPath) throws IOException {
+            file = newFile;
+            path = newPath;
+            size = newFile.size();
+            start = 0;
+            length = 0;
+        }
+
+        /** Bytes of the file. */
+        long size() {
+            return size;
+        }
+
+        /**
+         * A buffer that has, from its position to its limit, what the file has from an offset on: at least so many
+         * bytes, unless the file ends before. Valid until the next call.
+         */
+        ByteBuffer at(long offset, long bytes) throws IOException {
+            long wanted = Math.min(bytes, size - offset);
+            if (offset < start || offset + wanted > start + length) {
+                // Of many files only the header is wanted.
+                long atOnce = offset == 0 ? wanted : Math.max(wanted, BYTES);
+                fill(offset, Math.toIntExact(Math.min(atOnce, size - offset)));
+            }
+            return memory.limit(length).position((int) (offset - start));
+        }
+
+        private void fill(long offset, int bytes) throws IOException {
+            if (file == null) {
+                throw new IllegalStateException("no file");
+            }
+            if (bytes > memory.capacity()) {
+                memory = ByteBuffer.allocateDirect(bytes).order(ByteOrder.LITTLE_ENDIAN);
+            }
+            start = offset;
+            length = 0;
+            while (length < bytes) {
+                memory.limit(length + Math.min(bytes - length, Recovery.MAX_READ_BYTES))
+                        .position(length);
+                int read = file.read(memory, offset + length);
+                if (read <= 0) {
+                    throw new IOException(path + " was truncated while being read");
+                }
+                length += read;
+            }
+        }
+    }
+}

@@ -1,0 +1,266 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.storage.segment;
+
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.core.storage.CorruptStoreException;
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The segments of an open log and the names of their files. The apply thread adds a new one, maintenance puts packed
+ * ones in the place of others; any thread reads the table. The set holds one reference to the current
+ * table and releases it when it publishes the next.
+ */
+public final class SegmentSet {
+
+    private final FileSystem files;
+    private final Path data;
+    private final Unmapper unmapper;
+    private volatile SegmentTable table;
+
+    /** Earlier tables that may still have readers. Guarded by this. */
+    private final List<SegmentTable> earlier = new ArrayList<>();
+
+    private final AtomicInteger nextFileId;
+    /** Whether a segment has been added whose name may not be durable; set before the segment gets a frame. */
+    private volatile boolean namesChanged;
+
+    private final Consumer<CorruptStoreException> corruptionListener;
+
+    public SegmentSet(
+            FileSystem files,
+            Path data,
+            List<Segment> segments,
+            int nextFileId,
+            Executor background,
+            Consumer<CorruptStoreException> corruptionListener) {
+        this.corruptionListener = corruptionListener;
+        segments.forEach(segment -> segment.onCorruption(corruptionListener));
+        this.files = files;
+        this.data = data;
+        this.unmapper = new Unmapper(background);
+        this.table = new SegmentTable(segments, List.of(), unmapper::tableReleased);
+        this.nextFileId = new AtomicInteger(nextFileId);
+    }
+
+    /** Where the files are. */
+    public Path data() {
+        return data;
+    }
+
+    /** The current table without a reference: for metadata, not for mapped bytes. */
+    public SegmentTable table() {
+        return table;
+    }
+
+    /** The current table with a reference, which the caller closes. */
+    public SegmentTable acquire() {
+        SegmentTable current = table;
+        while (!current.tryRetain()) {
+            current = table;
+        }
+        return current;
+    }
+
+    /** An id that no file has or had. */
+    public int takeFileId() {
+        return nextFileId.getAndIncrement();
+    }
+
+    /** Bytes of deleted files that the disk still has to keep. */
+    public long removedBytes() {
+        return unmapper.diskBytes();
+    }
+
+    /** Makes the names of all files durable. */
+    public void syncNames() throws IOException {
+        files.syncDirectory(data);
+    }
+
+    /** Makes the names of segments added since the last call durable. */
+    public void syncChangedNames() throws IOException {
+        if (namesChanged) {
+            namesChanged = false;
+            syncNames();
+        }
+    }
+
+    /** Adds an empty segment behind all others. */
+    public Segment add(SegmentHeader header, long targetBytes) throws IOException {
+        Segment next = Segment.create(files, data, header);
+        try {
+            next.mapWritten();
+        } catch (IOException e) {
+            discard(next);
+            throw e;
+        }
+        next.growTo(targetBytes);
+        next.onCorruption(corruptionListener);
+        namesChanged = true;
+        publish(before -> before.with(next)).close();
+        return next;
+    }
+
+    /** Leaves a full segment with a single mapping. */
+    public void remap(Segment full) throws IOException {
+        Arena outgrown = full.remap();
+        SegmentTable before;
+        synchronized (this) {
+            before = publish(SegmentTable::copy);
+            unmapper.add(outgrown, earlierWith(full), 0);
+        }
+        before.close();
+    }
+
+    /**
+     * Replaces the current table, and passes the segments that it loses to the unmapper.
+     *
+     * @return the previous table, which the caller closes outside the monitor
+     */
+    private synchronized SegmentTable publish(UnaryOperator<SegmentTable> change) {
+        SegmentTable before = table;
+        SegmentTable after = change.apply(before);
+        table = after;
+        earlier.removeIf(SegmentTable::isReleased);
+        earlier.add(before);
+        for (Segment segment : before.segments()) {
+            if (!after.contains(segment)) {
+                List<SegmentTable> tables = earlierWith(segment);
+                tables.forEach(SegmentTable::markFileDeleted);
+                unmapper.add(segment.mapping(), tables, segment.end());
+            }
+        }
+        return before;
+    }
+
+    private List<SegmentTable> earlierWith(Segment segment) {
+        return earlier.stream().filter(each -> each.contains(segment)).toList();
+    }
+
+    /** A file for the packed form of some segments, under a temporary name. */
+    public Segment createPacked(SegmentHeader header) throws IOException {
+        return Segment.create(files, data, header);
+    }
+
+    /** Closes and deletes a segment that was never published. */
+    public void discard(Segment segment) throws IOException {
+        segment.close();
+        files.delete(segment.path());
+    }
+
+    /** Gives a complete packed file its name and lets it take the place of the segments that it was made of. */
+    public void install(Segment packed, List<Segment> run) throws IOException {
+        packed.finish(files);
+        packed.onCorruption(corruptionListener);
+        syncNames();
+        publish(before -> before.replace(run, packed)).close();
+    }
+
+    /** Removes segments whose content is in a packed file and whose places nobody has any more. */
+    public void retire(List<Segment> run) throws IOException {
+        publish(SegmentTable::withoutRetired).close();
+        unmapper.unmapUnused();
+        for (Segment segment : run) {
+            files.delete(segment.path());
+        }
+    }
+
+    /** Unmaps and closes all files as they are, regardless of readers. */
+    public void close() throws IOException {
+        unmapper.unmapAll();
+        Segment.closeAll(table.segments());
+    }
+
+    /** Closes all files as they are; the mappings stay. */
+    public void closeFiles() throws IOException {
+        SegmentTable all = table;
+        for (int i = 0; i < all.count(); i++) {
+            all.get(i).closeFile();
+        }
+    }
+
+    /**
+     * Closes obsolete mappings as soon as no reader can use them. Thread-safe.
+     *
+     * <p>Readers count references on a whole {@link SegmentTable}, not on segments or records. A mapping becomes
+     * obsolete when its segment is merged away or mapped again. From then on only readers of earlier tables that
+     * contain the segment can use it, so it is closed when all those tables have been released.
+     *
+     * <p>Closing a shared arena takes a handshake with every thread of the JVM, and unmapping a deleted file frees its
+     * blocks. The last reader may be an event loop, so this work runs on the background executor.
+     */
+    private static final class Unmapper {
+        private static final Logger LOG = LoggerFactory.getLogger(Unmapper.class);
+
+        private record Obsolete(Arena mapping, List<SegmentTable> tables, long diskBytes) {}
+
+        private final Executor background;
+        private final Queue<Obsolete> obsolete = new ConcurrentLinkedQueue<>();
+
+        Unmapper(Executor background) {
+            this.background = background;
+        }
+
+        /**
+         * Takes over a mapping that only readers of the given tables can still use.
+         *
+         * @param diskBytes the disk space that unmapping frees
+         */
+        void add(Arena mapping, List<SegmentTable> tables, long diskBytes) {
+            obsolete.add(new Obsolete(mapping, tables, diskBytes));
+        }
+
+        /** Bytes of deleted files that are still mapped. */
+        long diskBytes() {
+            return obsolete.stream().mapToLong(Obsolete::diskBytes).sum();
+        }
+
+        /** Called after the last reference to a table has been released. */
+        void tableReleased() {
+            if (!obsolete.isEmpty()) {
+                try {
+                    background.execute(this::unmapUnused);
+                } catch (RejectedExecutionException e) {
+                    LOG.debug("the store is closing, which unmaps all segments");
+                }
+            }
+        }
+
+        /** Closes the mappings whose tables have all been released. */
+        void unmapUnused() {
+            unmapIf(each -> each.tables.stream().allMatch(SegmentTable::isReleased));
+        }
+
+        /** Closes all mappings, also those in use. */
+        void unmapAll() {
+            unmapIf(_ -> true);
+        }
+
+        private synchronized void unmapIf(Predicate<Obsolete> due) {
+            for (Iterator<Obsolete> all = obsolete.iterator(); all.hasNext(); ) {
+                Obsolete next = all.next();
+                if (due.test(next)) {
+                    Segment.unmap(next.mapping);
+                    all.remove();
+                }
+            }
+        }
+    }
+}
