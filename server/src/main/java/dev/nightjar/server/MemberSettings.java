@@ -5,7 +5,7 @@
 package dev.nightjar.server;
 
 import dev.nightjar.api.etcdserverpb.Member;
-import dev.nightjar.core.watch.WatchLimits;
+import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
@@ -37,7 +37,8 @@ final class MemberSettings {
                         stream.responseBytes(),
                         requests.maxMessageBytes(),
                         stream.canceledIds()),
-                requests.watchProgressNotifyInterval());
+                requests.watchProgressNotifyInterval(),
+                config.maxThrottleDelay());
         return new NodeSettings(
                 config.member().dataDir(),
                 config.member().walDir(),

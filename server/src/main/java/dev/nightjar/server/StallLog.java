@@ -4,8 +4,8 @@
  */
 package dev.nightjar.server;
 
-import dev.nightjar.core.watch.StalledStream;
-import dev.nightjar.core.watch.StreamView;
+import dev.nightjar.core.watch.stats.WatchSurvey.StalledStream;
+import dev.nightjar.core.watch.stats.WatchSurvey.StreamView;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server;
 
-import dev.nightjar.core.watch.WatchSurvey;
+import dev.nightjar.core.watch.stats.WatchSurvey;
 import dev.nightjar.server.metrics.Metrics;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.server;
 
-import dev.nightjar.core.watch.StalledStream;
 import dev.nightjar.core.watch.WatchObserver;
-import dev.nightjar.core.watch.WatcherState;
+import dev.nightjar.core.watch.model.WatcherState;
+import dev.nightjar.core.watch.stats.WatchSurvey.StalledStream;
 import dev.nightjar.server.metrics.Metrics;
 import io.prometheus.metrics.core.datapoints.CounterDataPoint;
 import java.util.EnumMap;

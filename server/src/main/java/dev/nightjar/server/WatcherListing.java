@@ -4,11 +4,12 @@
  */
 package dev.nightjar.server;
 
-import dev.nightjar.core.watch.StreamView;
-import dev.nightjar.core.watch.WatchCreate;
-import dev.nightjar.core.watch.WatchSurvey;
-import dev.nightjar.core.watch.WatchTotals;
-import dev.nightjar.core.watch.WatcherView;
+import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatchOptions;
+import dev.nightjar.core.watch.stats.WatchSurvey;
+import dev.nightjar.core.watch.stats.WatchSurvey.StreamView;
+import dev.nightjar.core.watch.stats.WatchSurvey.WatchTotals;
+import dev.nightjar.core.watch.stats.WatchSurvey.WatcherView;
 import dev.nightjar.server.http.WatcherSource;
 import dev.nightjar.server.logging.JsonText;
 import java.nio.ByteBuffer;
@@ -106,7 +107,7 @@ final class WatcherListing implements WatcherSource {
     }
 
     /** Options by their names in the API. */
-    private static List<String> options(WatchCreate.Options options) {
+    private static List<String> options(WatchOptions options) {
         List<String> names = new ArrayList<>();
         add(names, options.progressNotify(), "progress_notify");
         add(names, options.noPut(), "noput");

@@ -6,7 +6,7 @@ package dev.nightjar.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.watch.WatchSurvey;
+import dev.nightjar.core.watch.stats.WatchSurvey;
 import dev.nightjar.server.metrics.Metrics;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -6,9 +6,9 @@ package dev.nightjar.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.watch.StalledStream;
-import dev.nightjar.core.watch.StreamView;
-import dev.nightjar.core.watch.WatcherState;
+import dev.nightjar.core.watch.model.WatcherState;
+import dev.nightjar.core.watch.stats.WatchSurvey.StalledStream;
+import dev.nightjar.core.watch.stats.WatchSurvey.StreamView;
 import dev.nightjar.server.metrics.Metrics;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;

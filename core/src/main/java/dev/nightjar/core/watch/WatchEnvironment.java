@@ -9,19 +9,16 @@ import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 
 /**
- * The world of one shard.
+ * The threads, clock and randomness of one shard.
  *
- * @param loop runs the shard's tasks one after the other, never within the call; the owner of all its state
- * @param historyReader reads history, and may wait for files; a few threads shared by all shards, each of which has at
- *     most three tasks there: a pass of catch-up, a piece of what its cursor has missed, a part of a long response
- * @param timer for progress, and for the rest between turns
+ * @param loop runs the shard's tasks serially, never inline; owns all of the shard's state
+ * @param historyReader runs disk reads. Shared by all shards, each of which submits at most three tasks at a time
  * @param nanoClock monotonic time in nanoseconds
- * @param random spreads the progress of many streams over time
+ * @param random seeds the hash tables and adds jitter to progress notifications
  */
 public record WatchEnvironment(
         Executor loop, Executor historyReader, Timer timer, LongSupplier nanoClock, RandomGenerator random) {
-
-    /** Runs a task once on the loop, after a delay. */
+    /** Runs a task once on the event loop, after a delay. */
     @FunctionalInterface
     public interface Timer {
         void schedule(Runnable task, long delayNanos);

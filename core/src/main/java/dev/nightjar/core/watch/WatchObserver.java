@@ -4,9 +4,14 @@
  */
 package dev.nightjar.core.watch;
 
+import dev.nightjar.core.watch.model.WatcherState;
+import dev.nightjar.core.watch.stats.WatchSurvey.StalledStream;
 import org.jspecify.annotations.Nullable;
 
-/** Told what happens, for metrics; called on event loops, several at a time, so it is to be safe and quick. */
+/**
+ * Receives watch activity for metrics. Called concurrently from the event loops; must be thread-safe and must not
+ * block.
+ */
 public interface WatchObserver {
     WatchObserver NONE = new WatchObserver() {};
 
@@ -14,24 +19,23 @@ public interface WatchObserver {
 
     default void streamClosed() {}
 
-    /** A watcher moves between states; it begins and ends in {@link WatcherState#CLOSED}. */
+    /** Called on every state transition. A watcher's first and last state is {@link WatcherState#CLOSED}. */
     default void watcherMoved(WatcherState from, WatcherState to) {}
 
-    /** One response with events was handed to a stream. */
+    /** Called for each response or chunk with events. */
     default void eventsSent(int events) {}
 
-    /** A scan for unsynced watchers has ended. */
+    /** Called after a catch-up pass with the number of changes that it read. */
     default void scanned(int changes) {}
 
     /**
-     * From time to time while there are streams that have taken nothing for long though events wait for them, and once
-     * when there are none any more.
+     * Called periodically while a shard has stalled streams, and once when it has none left.
      *
-     * @param change how many more there are on this loop than when it told before
-     * @param longest the one that has waited longest, null if there is none
+     * @param change the difference in their number since the shard's previous call
+     * @param longest the stream that has been stalled longest, or null
      */
     default void streamsStalled(int change, @Nullable StalledStream longest) {}
 
-    /** A stream was given up; its client is told. */
+    /** Called when a stream is ended with an error. */
     default void streamFailed(Throwable cause) {}
 }

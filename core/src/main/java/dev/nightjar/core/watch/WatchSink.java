@@ -4,100 +4,112 @@
  */
 package dev.nightjar.core.watch;
 
+import dev.nightjar.core.watch.model.EventBatch;
+import java.io.Serial;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the responses of one watch stream go. Called on the loop that owns the stream's shard, in the order in which
- * the client is to see them; the sink encodes at once and keeps no reference to its arguments, except
- * to changes that it has {@linkplain dev.nightjar.core.mvcc.Change#load loaded}. From within a call it
- * may call {@link WatchStream#close()} and {@link WatchStream#writable()} of its own stream, and nothing else of the
- * engine.
+ * The transport of one watch stream. Called on the shard's event loop, in the order in which the client must see the
+ * responses.
+ *
+ * <p>The sink encodes each response immediately and retains no arguments, except changes that it has
+ * {@linkplain dev.nightjar.core.mvcc.Change#load loaded}. During a call it may invoke {@link WatchStream#close()} and
+ * {@link WatchStream#writable()} on its own stream, but nothing else in the engine.
  */
 public interface WatchSink {
 
     /**
-     * Whether the stream takes more event bytes now: its window is open and its queue is within the byte budget. Once
-     * it has answered false, the sink owes the stream a call of {@link WatchStream#writable()}.
+     * Returns whether the stream accepts another response. After returning false, the sink must call
+     * {@link WatchStream#writable()} when that changes.
      */
     boolean isWritable();
 
-    /** Whether a response that is longer than a part is better sent in parts, as memory is short. */
+    /** Returns whether memory is short, so that any response larger than one chunk should be chunked. */
     default boolean prefersParts() {
         return false;
     }
 
-    /** Size of the header field of an encoded response with this revision; 0 if there will be none. */
+    /** Returns the encoded size of the response header for a revision. */
     int headerBytes(long revision);
 
     void created(long watchId, long revision);
 
-    /** A create that was refused: {@code created} and {@code canceled} are both set and the watch id is -1. */
+    /** Rejects a create request: {@code created} and {@code canceled} are both set, and the watch ID is -1. */
     void rejected(String reason, long revision);
 
-    /** The answer to a cancel request. */
+    /** Acknowledges a cancel request. */
     void canceled(long watchId, long revision);
 
-    /** The watcher was overtaken by compaction. */
+    /** Cancels a watcher whose next revision is compacted. */
     void compacted(long watchId, long compactRevision);
 
-    /** A bookmark; {@code watchId} -1 speaks for all watchers of the stream. */
+    /** Sends a progress notification; a {@code watchId} of -1 covers all watchers of the stream. */
     void progress(long watchId, long revision);
 
     /**
-     * Events of one watcher. All parts of one response come without another call between them.
+     * Sends events to one watcher. The fragments of a response are sent without other calls between them.
      *
-     * @param headerRevision with this response the watcher has all its events up to here; the same in all parts
-     * @param batch whole revisions, unless this is a part of a response
-     * @param fragment whether more parts of the same response follow
+     * @param headerRevision the watcher has all its events up to this revision; the same in all fragments
+     * @param batch whole revisions, unless the response is fragmented
+     * @param fragment whether more fragments follow
      */
     void events(long watchId, long headerRevision, EventBatch batch, boolean fragment);
 
     /**
-     * Returns a meter for the next long response that is one message, or null if the sink needs only its size in
-     * protobuf. The meter is given all events of the response before {@link #beginLong}, on a history reader. A response
-     * may be abandoned before it begins; the latest meter counts.
+     * Returns a consumer that measures the next unfragmented chunked response, or null if the protobuf size is
+     * sufficient. It receives all events on a history reader before {@link #beginLong}. If a response is abandoned
+     * before it starts, a new meter replaces this one.
      */
     default @Nullable Consumer<EventBatch> newMeter() {
         return null;
     }
 
     /**
-     * Begins a response of one watcher whose events come in parts. Until the last one {@link
-     * #isWritable} is false, and what is said of other watchers is kept back by the sink.
+     * Starts a chunked response. Until its last chunk, {@link #isWritable} returns false and the sink queues all other
+     * responses.
      *
-     * @param fragment whether each part is a message of its own
-     * @param eventBytes size of all events if they are one message
+     * @param fragment whether each chunk is a separate message
+     * @param eventBytes the encoded size of all events if they form one message
      */
     void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes);
 
     /**
-     * Whether the next part is welcome. Once it has answered false, the sink owes the stream as for
+     * Returns whether the stream accepts the next chunk. A result of false has the same contract as in
      * {@link #isWritable}.
      */
     boolean takesPart();
 
-    /** The next part of the response that was begun. */
+    /** Sends the next chunk of the current response. */
     void part(EventBatch batch, boolean last);
 
-    /** The engine has written all that it has for this stream in this turn: send it on. */
+    /** Flushes the responses written so far. */
     void flush();
 
-    /** Bytes written that the client has not taken; for operators. */
+    /** Returns the bytes written but not yet read by the client, for stats. */
     default long queuedBytes() {
         return 0;
     }
 
-    /** Where the client is; for operators. */
+    /** Returns the client's address, for stats. */
     default String client() {
         return "";
     }
 
     /**
-     * The stream cannot be served any more: history could not be read, or this sink threw. All its watchers are gone;
-     * the call is to end as an internal error, so that the client asks elsewhere.
+     * Ends the call with an error, because history could not be read or this sink threw. The stream is already closed.
      *
      * @param cause a {@link StalledClientException} if the client is at fault
      */
     void fail(Throwable cause);
+
+    /** The client did not read a chunk within a minute. */
+    public static final class StalledClientException extends RuntimeException {
+        @Serial
+        private static final long serialVersionUID = 1L;
+
+        StalledClientException() {
+            super("etcdserver: a part of a long response was not read within a minute");
+        }
+    }
 }

@@ -6,89 +6,97 @@ package dev.nightjar.core.watch;
 
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.ChangeSource;
+import dev.nightjar.core.watch.history.EventHistory;
+import dev.nightjar.core.watch.history.WatchHistory;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.stats.WatchSurvey;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Where the apply thread meets the watch engine. The apply thread, which calls everything here but
- * {@link #openShard} and {@link #survey}, does for each batch of commands:
+ * Connects the apply thread to the watch shards. For each batch of writes, the apply thread calls:
  *
  * <pre>
- *   append(changes)      the events are there for every shard
- *   ...                  the store moves its published revision
- *   wake()               each loop with watchers is told once
+ *   append(changes)    adds the changes to the history that all shards share
+ *   ...                the store publishes the new revision
+ *   wake()             schedules each shard that has watchers
  * </pre>
+ *
+ * <p>Unlike in etcd, the apply thread never touches a watcher, so its cost does not depend on their number or speed.
  */
 public final class WatchableStore {
-    private final ChangeSource source;
+    private final ChangeSource store;
     private final WatchLimits limits;
     private final WatchObserver observer;
-    private final EventHistory history;
-    private final KeyBudget keys;
+    private final EventHistory recent;
+    private final WatcherMemory memory;
     private final List<WatchShard> shards = new CopyOnWriteArrayList<>();
     private final AtomicLong streamNumbers = new AtomicLong();
 
-    public WatchableStore(ChangeSource source, WatchLimits limits, WatchObserver observer) {
+    public WatchableStore(ChangeSource store, WatchLimits limits, WatchObserver observer) {
         this(
-                source,
+                store,
                 limits,
                 observer,
-                new EventHistory(limits.historyBytes(), source.publishedRevision()),
-                KeyBudget.ofHeap());
+                new EventHistory(limits.historyBytes(), store.publishedRevision()),
+                WatcherMemory.ofHeap());
     }
 
     WatchableStore(
-            ChangeSource source, WatchLimits limits, WatchObserver observer, EventHistory history, KeyBudget keys) {
-        this.source = source;
+            ChangeSource store, WatchLimits limits, WatchObserver observer, EventHistory recent, WatcherMemory memory) {
+        this.store = store;
         this.limits = limits;
         this.observer = observer;
-        this.history = history;
-        this.keys = keys;
+        this.recent = recent;
+        this.memory = memory;
     }
 
-    /** Makes the shard of one event loop; any thread. */
+    /** Creates the shard of one event loop. Thread-safe. */
     public WatchShard openShard(WatchEnvironment environment) {
-        WatchShard shard = new WatchShard(environment, source, history, keys, limits, observer, streamNumbers);
+        WatchShard shard = new WatchShard(
+                environment, new WatchHistory(store, recent), memory, limits, observer, streamNumbers::incrementAndGet);
         shards.add(shard);
         return shard;
     }
 
-    /** Adds the changes of whole revisions, in order, before they are published. */
+    /** Appends consecutive whole revisions before they are published. Apply thread only. */
     public void append(List<Change> changes) {
-        history.append(changes);
+        recent.append(changes);
     }
 
-    /** Tells the shards that the published revision has moved: one task for each loop with watchers, if none waits. */
+    /** Signals that new revisions are published. Queues at most one task per shard. Apply thread only. */
     public void wake() {
-        shards.forEach(WatchShard::wake);
+        shards.forEach(WatchShard::onPublish);
     }
 
     /**
-     * Tells the shards that a compaction is about to take effect, so that idle watchers learn where they are, and that
-     * the others still find what was written before.
+     * Announces a compaction that is about to take effect. The shards pin the history that their watchers still need,
+     * and send progress notifications so that idle clients can resume elsewhere. Apply thread only.
+     *
+     * @throws IllegalStateException if the store is already compacted to that revision
      */
     public void compacting(long revision) {
-        if (source.compactedRevision() >= revision) {
-            throw new IllegalStateException("compaction " + revision + " has taken effect already");
+        if (store.compactedRevision() >= revision) {
+            throw new IllegalStateException("compaction " + revision + " has already taken effect");
         }
-
-        shards.forEach(shard -> shard.compacting(revision));
+        shards.forEach(shard -> shard.onCompaction(revision));
     }
 
     /**
-     * Has each loop look at its watchers, in short tasks between its other work; any thread. The result comes on one of
-     * the loops, or not at all if one of them has ended.
+     * Collects stats from all shards, in short tasks between their other work. Thread-safe.
      *
-     * @param most watchers that are listed, those with the largest lag; 0 for figures alone
+     * @param limit how many of the most lagging watchers to list; 0 for counts only
+     * @return completes on an event loop, or never if one of them has stopped
      */
-    public CompletableFuture<WatchSurvey> survey(int most) {
-        long published = source.publishedRevision();
-        List<CompletableFuture<SurveyPart>> parts =
-                shards.stream().map(shard -> shard.survey(published, most)).toList();
-        return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
+    public CompletableFuture<WatchSurvey> survey(int limit) {
+        long published = store.publishedRevision();
+        List<CompletableFuture<WatchSurvey.ShardStats>> results = shards.stream()
+                .map(shard -> shard.collectStats(published, limit))
+                .toList();
+        return CompletableFuture.allOf(results.toArray(CompletableFuture[]::new))
                 .thenApply(_ -> new WatchSurvey(
-                        published, parts.stream().map(CompletableFuture::join).toList()));
+                        published, results.stream().map(CompletableFuture::join).toList()));
     }
 }

@@ -4,208 +4,232 @@
  */
 package dev.nightjar.core.watch;
 
+import dev.nightjar.core.watch.match.KeyRange;
+import dev.nightjar.core.watch.match.WatchedRange;
+import dev.nightjar.core.watch.model.WatchOptions;
+import dev.nightjar.core.watch.model.WatcherState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One registered interest; owned by the loop of its stream. There may be a million of them: everything here is counted
- * in bytes, and what only a moment needs is kept elsewhere.
+ * One watched key range with its position in history. A server may have millions, so the state is packed into few
+ * fields.
  */
-final class Watcher extends RangeMember<Watcher> {
-    static final int NO_PUT = 1;
-    static final int NO_DELETE = 2;
-    static final int PREVIOUS = 4;
+final class Watcher extends WatchedRange.Member<Watcher> {
+    /** No event was sent since the last periodic progress check. */
+    private static final int IDLE = 1;
 
-    /** The options that change what a batch of events holds. */
-    static final int CONTENT_OPTIONS = NO_PUT | NO_DELETE | PREVIOUS;
+    /** The start revision is above the cursor. No progress is reported until it is reached. */
+    private static final int FUTURE_START = 1 << 1;
 
-    static final int PROGRESS = 8;
-    static final int FRAGMENT = 16;
+    /** The next revision is both the start revision and the compacted one, so its events have no previous values. */
+    private static final int STARTS_AT_COMPACTION = 1 << 2;
 
-    /** No event since the last progress tick. */
-    private static final int DUE = 32;
+    /** The range has too many keys or changes for a {@code KeyLookup}. */
+    private static final int DENSE = 1 << 3;
 
-    /** Starts in the future: not before its start is reached is there any progress to tell. */
-    static final int FUTURE = 64;
+    /** The watcher has advanced past the last revision sent to the client, which would resume further back. */
+    private static final int UNREPORTED = 1 << 4;
 
-    /** Starts at the compacted revision: what came before it is not to be told. */
-    private static final int BARE_START = 128;
+    /** It was lagging when a compaction was announced, and is due a progress notification when it is synced. */
+    private static final int PROGRESS_DEFERRED = 1 << 5;
 
-    /**
-     * Its range had too many keys or changes to be found by key; until it is synced, or a scan finds nothing for it.
-     */
-    private static final int DENSE = 256;
+    private static final int BLOCKED = 1 << 6;
 
-    /** It has moved on without a word: its client would resume farther back. */
-    private static final int UNTOLD = 512;
-
-    /** Lagged when a compaction was announced: its client is told where it is as soon as it is synced. */
-    private static final int OWED = 1024;
-
-    /** There was no room for its events or its progress, and it has not had its turn since. */
-    private static final int HELD_BACK = 2048;
-
-    final WatchStream stream;
+    final StreamState stream;
     final long id;
+    final WatchOptions options;
     private long nextRevision;
-    private WatcherState state;
-    private int flags;
+    private WatcherState state = WatcherState.CLOSED;
+    private int flags = IDLE;
+    private @Nullable Watcher nextInQueue;
 
-    /** Next in the one queue that the watcher may be in. */
-    @Nullable
-    Watcher nextInQueue;
-
-    Watcher(WatchStream stream, long id, KeyRange range, int options, long nextRevision) {
-        super(new RangeSet<>(range));
+    Watcher(StreamState stream, long id, KeyRange range, WatchOptions options, long nextRevision) {
+        super(range);
         this.stream = stream;
         this.id = id;
+        this.options = options.intern();
         this.nextRevision = nextRevision;
-        state = WatcherState.CLOSED;
-        flags = options | DUE;
     }
 
-    static int options(WatchCreate.Options options) {
-        return (options.noPut() ? NO_PUT : 0)
-                | (options.noDelete() ? NO_DELETE : 0)
-                | (options.previous() ? PREVIOUS : 0)
-                | (options.progressNotify() ? PROGRESS : 0)
-                | (options.fragment() ? FRAGMENT : 0);
-    }
-
-    /** Closed as soon as its stream is. */
+    /** Returns the state, which is {@code CLOSED} as soon as the stream is closed. */
     WatcherState state() {
         return stream.isClosed() ? WatcherState.CLOSED : state;
     }
 
-    /**
-     * The state that the shard has counted it under: a closed stream has its watchers taken out one after the other.
-     */
-    WatcherState countedState() {
+    /** Returns the group that still contains the watcher; those of a closed stream are removed gradually. */
+    WatcherState recordedState() {
         return state;
     }
 
-    /** Only the shard changes states, as it keeps count of them. */
-    void state(WatcherState newState) {
-        state = newState;
-    }
-
-    int options() {
-        return flags;
-    }
-
-    boolean has(int option) {
-        return (flags & option) != 0;
+    /** For {@link WatcherStateMachine} only. */
+    void setState(WatcherState state) {
+        this.state = state;
     }
 
     /**
-     * The smallest revision that the client may still lack. Of a synced watcher it lags behind the cursor while nothing
-     * happens to the watcher.
+     * Returns the lowest revision that the client may lack; etcd's {@code minRev}. For an idle synced watcher it trails
+     * the cursor.
      */
     long nextRevision() {
         return nextRevision;
     }
 
-    /** Moves on, never back, without the client's knowing. */
-    void moveTo(long revision) {
+    /** Advances the next revision without sending anything. Never moves back. */
+    void advanceTo(long revision) {
         if (revision > nextRevision) {
             nextRevision = revision;
-            flags = (flags & ~BARE_START) | UNTOLD;
-            started();
+            flags = (flags & ~STARTS_AT_COMPACTION) | UNREPORTED;
+            setFutureStart(false);
         }
     }
 
-    /** The client was told everything below this revision. */
-    void toldBelow(long revision) {
-        moveTo(revision);
-        flags &= ~UNTOLD;
+    /** Records a response from which the client will resume after {@code revision}. */
+    void onReported(long revision) {
+        advanceTo(revision + 1);
+        set(UNREPORTED, false);
     }
 
-    /** Whether the client would resume below a revision, or at it, by what it was told last. */
+    void onEventsSent() {
+        set(IDLE, false);
+    }
+
+    void onSynced() {
+        flags &= ~(PROGRESS_DEFERRED | DENSE);
+        if (!hasFutureStart()) {
+            stream.maxSyncedRevision = Math.max(stream.maxSyncedRevision, nextRevision - 1);
+        }
+    }
+
+    /** Returns whether no event was sent since the previous call. */
+    boolean pollIdle() {
+        return !set(IDLE, true);
+    }
+
+    /** Returns whether a client that reconnected now might ask for this revision or an older one. */
     boolean resumesAtOrBelow(long revision) {
-        return has(UNTOLD) || nextRevision <= revision;
+        return has(UNREPORTED) || nextRevision <= revision;
     }
 
-    void owesProgress() {
-        flags |= OWED;
+    void deferProgress() {
+        set(PROGRESS_DEFERRED, true);
     }
 
-    /** Whether its client is to be told where it is now that it is synced. */
-    boolean isOwedProgress() {
-        return has(OWED) && has(UNTOLD) && !has(FUTURE);
+    boolean needsDeferredProgress() {
+        return has(PROGRESS_DEFERRED) && has(UNREPORTED) && !hasFutureStart();
     }
 
-    void owesNothing() {
-        flags &= ~OWED;
+    /** Returns whether a progress notification at the cursor would be both true and not before the start revision. */
+    boolean canReportProgress(long cursor) {
+        startIfReached(cursor);
+        return state() == WatcherState.SYNCED && nextRevision <= (hasFutureStart() ? cursor : cursor + 1);
     }
 
-    void startsInFuture() {
-        flags |= FUTURE;
-        stream.progress().countFuture(1);
+    boolean hasFutureStart() {
+        return has(FUTURE_START);
     }
 
-    /** It does not wait for a start in the future any more. */
-    void started() {
-        if (has(FUTURE)) {
-            flags &= ~FUTURE;
-            stream.progress().countFuture(-1);
+    void setFutureStart(boolean future) {
+        if (set(FUTURE_START, future)) {
+            stream.futureWatchers += future ? 1 : -1;
         }
     }
 
-    void heldBack() {
-        if (!has(HELD_BACK)) {
-            flags |= HELD_BACK;
-            stream.progress().countHeldBack(1);
+    void startIfReached(long cursor) {
+        if (nextRevision <= cursor) {
+            setFutureStart(false);
         }
     }
 
-    void hadTurn() {
-        if (has(HELD_BACK)) {
-            flags &= ~HELD_BACK;
-            stream.progress().countHeldBack(-1);
+    /**
+     * Marks a watcher as having a response that could not be written yet. It stays blocked until it is served, and
+     * delays progress notifications on its stream.
+     *
+     * @return whether the flag changed
+     */
+    boolean setBlocked(boolean blocked) {
+        boolean changed = set(BLOCKED, blocked);
+        if (changed) {
+            stream.blockedWatchers += blocked ? 1 : -1;
         }
-    }
-
-    void foundDense() {
-        flags |= DENSE;
-    }
-
-    void foundQuiet() {
-        flags &= ~DENSE;
+        return changed;
     }
 
     boolean isDense() {
         return has(DENSE);
     }
 
-    void startsBare() {
-        flags |= BARE_START;
+    void setDense(boolean dense) {
+        set(DENSE, dense);
     }
 
-    /** Revision whose events get no previous value, 0 for none. */
-    long bareRevision() {
-        return has(BARE_START) ? nextRevision : 0;
+    void markStartsAtCompaction() {
+        set(STARTS_AT_COMPACTION, true);
     }
 
-    /** Ends the wait for a start in the future if it is not above this revision. */
-    void startIfReached(long revision) {
-        if (nextRevision <= revision) {
-            started();
+    /** Returns the revision whose events get no previous value, or 0. */
+    long noPrevKvRevision() {
+        return has(STARTS_AT_COMPACTION) ? nextRevision : 0;
+    }
+
+    private boolean has(int flag) {
+        return (flags & flag) != 0;
+    }
+
+    /** Returns whether the flag changed. */
+    private boolean set(int flag, boolean value) {
+        int before = flags;
+        flags = value ? flags | flag : flags & ~flag;
+        return flags != before;
+    }
+
+    /**
+     * An intrusive FIFO queue, so a watcher can be in only one at a time. A watcher that is closed stays queued;
+     * consumers must check the state.
+     */
+    static final class Queue {
+
+        private @Nullable Watcher head;
+        private @Nullable Watcher tail;
+
+        boolean isEmpty() {
+            return head == null;
         }
-    }
 
-    /** Whether a progress response with this revision would be true and wanted. */
-    boolean reached(long revision) {
-        startIfReached(revision);
-        return state() == WatcherState.SYNCED && nextRevision <= (has(FUTURE) ? revision : revision + 1);
-    }
+        void add(Watcher watcher) {
+            if (tail == null) {
+                head = watcher;
+            } else {
+                tail.nextInQueue = watcher;
+            }
+            tail = watcher;
+        }
 
-    void gotEvents() {
-        flags &= ~DUE;
-    }
+        @Nullable
+        Watcher poll() {
+            Watcher first = head;
+            if (first != null) {
+                head = first.nextInQueue;
+                first.nextInQueue = null;
+                if (head == null) {
+                    tail = null;
+                }
+            }
+            return first;
+        }
 
-    /** Whether nothing was sent since the last call. */
-    boolean tick() {
-        boolean due = has(DUE);
-        flags |= DUE;
-        return due;
+        /** Drops leading closed watchers and returns the first open one, or null. */
+        @Nullable
+        Watcher peekOpen() {
+            while (head != null && head.state() == WatcherState.CLOSED) {
+                poll();
+            }
+            return head;
+        }
+
+        /** Empties the queue without unlinking. The watchers must not be queued again. */
+        void clear() {
+            head = null;
+            tail = null;
+        }
     }
 }

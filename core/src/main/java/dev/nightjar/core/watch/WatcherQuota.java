@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.watch;
 
-/** Counts the watchers of one connection over all its streams; owned by the connection's loop. */
+/** Limits the watchers of one connection over all its streams. Confined to the connection's event loop. */
 public final class WatcherQuota {
     private final int limit;
     private int used;
@@ -17,7 +17,7 @@ public final class WatcherQuota {
         return used >= limit;
     }
 
-    void take() {
+    void acquire() {
         used++;
     }
 

@@ -3,22 +3,27 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * The watch engine: turns the history of the store into the responses of watch streams.
+ * The watch engine: turns the store's history into responses on watch streams. It follows etcd's
+ * {@code watchableStore}, with one shard per event loop instead of one lock.
  *
- * <p>Words. A <em>watcher</em> is one registered interest (a range of keys, a start, options); a <em>stream</em>
- * carries any number of watchers to one client; a <em>shard</em> holds the streams of one event loop. A watcher is
- * <em>synced</em> when it has everything up to the cursor of its shard, <em>unsynced</em> while it is being caught up
- * from history, and a <em>victim</em> while its stream takes no more bytes.
+ * <p>A <em>watcher</em> is one key range with a start revision and options. A <em>stream</em> carries any number of
+ * watchers to one client. A <em>shard</em> owns the streams of one event loop. Its <em>cursor</em> is the revision up
+ * to which its synced watchers have been notified.
  *
- * <p>Threads. The apply thread appends to {@link EventHistory} and wakes the shards, and never looks at a watcher.
- * Everything else belongs to the event loop of its shard; a history reader runs catch-up scans on a copy of what it
- * needs and hands the result back as a message. Watchers need no lock; to look up a key takes that of the index for
- * some ten microseconds.
+ * <p>Read the classes in this order:
  *
- * <p>Depends on {@code core.mvcc} for changes and history, and on nothing else of the project.
+ * <ol>
+ *   <li>{@link WatchableStore}: the entry point for the apply thread.
+ *   <li>{@link WatchShard}: wires the parts of a shard and runs its loops.
+ *   <li>{@link WatchStream}: create, cancel and progress requests.
+ *   <li>{@link WatcherStateMachine}: moves a {@link Watcher} between the {@link SyncedGroup}, the {@link UnsyncedGroup}
+ *       and the {@link VictimGroup}.
+ *   <li>{@link EventNotifier}: etcd's {@code notify}.
+ *   <li>{@link SyncWatchersLoop} and {@link SyncVictimsLoop}: etcd's loops of the same names.
+ * </ol>
  *
- * <p>Start reading at {@link WatchShard}, then {@code LiveTurn} (synced watchers), {@code CatchUp} (all others) and
- * {@link WatchStream} (what a client may ask).
+ * <p>Unless a class says otherwise, it is confined to the event loop of its shard and needs no locks. The apply thread
+ * only appends to the shared history and wakes the shards. Disk reads run on history reader threads.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.core.watch;

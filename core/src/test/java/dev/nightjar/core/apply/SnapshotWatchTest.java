@@ -12,9 +12,9 @@ import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.storage.HostileFileSystem;
-import dev.nightjar.core.watch.WatchCreate;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatcherQuota;
+import dev.nightjar.core.watch.model.WatchOptions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -208,10 +208,7 @@ class SnapshotWatchTest {
                 default -> Math.max(1, published - random.nextInt(20));
             };
             String key = random.nextInt(3) == 0 ? "" : KEYS.get(random.nextInt(KEYS.size()));
-            client.watch(
-                    key,
-                    start,
-                    new WatchCreate.Options(random.nextBoolean(), false, false, random.nextBoolean(), false));
+            client.watch(key, start, new WatchOptions(random.nextBoolean(), false, false, random.nextBoolean(), false));
         }
     }
 }

@@ -8,10 +8,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.apply.SnapshotWatchTest.Event;
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.watch.EventBatch;
-import dev.nightjar.core.watch.WatchCreate;
 import dev.nightjar.core.watch.WatchSink;
 import dev.nightjar.core.watch.WatchStream;
+import dev.nightjar.core.watch.model.EventBatch;
+import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatchOptions;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.List;
@@ -69,7 +70,7 @@ final class WatchingClient implements WatchSink {
     }
 
     /** Watches a key, or all if it is empty. */
-    void watch(String key, long start, WatchCreate.Options options) {
+    void watch(String key, long start, WatchOptions options) {
         creating.add(new Watch(key, start == 0 ? store.publishedRevision() + 1 : start, options.previous()));
         byte[] first = key.isEmpty() ? new byte[1] : key.getBytes(StandardCharsets.UTF_8);
         stream().create(new WatchCreate(first, new byte[key.isEmpty() ? 1 : 0], start, 0, options));

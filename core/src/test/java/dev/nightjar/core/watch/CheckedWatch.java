@@ -8,6 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.watch.match.KeyRange;
+import dev.nightjar.core.watch.model.EventBatch;
+import dev.nightjar.core.watch.model.WatchCreate;
 import java.util.Arrays;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;

@@ -22,9 +22,9 @@ import org.jspecify.annotations.Nullable;
  * A store in memory with its whole history; any thread. Hostile on request: history that is compacted is really gone,
  * a scan may stop short, and reading may fail.
  */
-class MemoryStore implements ChangeSource, ChangeSource.Kept {
+public class MemoryStore implements ChangeSource, ChangeSource.Kept {
     /** One operation of a transaction; a null value deletes. */
-    record Op(String key, @Nullable String value) {}
+    public record Op(String key, @Nullable String value) {}
 
     /** Changes that can be found by key; few, so that tests reach the limit. */
     static final int MOST_BY_KEY = 12;
@@ -57,7 +57,7 @@ class MemoryStore implements ChangeSource, ChangeSource.Kept {
     }
 
     /** Executes a transaction at the next revision, unpublished; empty if nothing changes. */
-    synchronized List<Change> write(List<Op> ops) {
+    public synchronized List<Change> write(List<Op> ops) {
         List<Change> changes = new ArrayList<>();
         long revision = published + 1;
         for (Op op : ops) {
@@ -90,7 +90,7 @@ class MemoryStore implements ChangeSource, ChangeSource.Kept {
         return changes;
     }
 
-    synchronized void publish() {
+    public synchronized void publish() {
         published = published + 1;
     }
 
@@ -298,7 +298,7 @@ class MemoryStore implements ChangeSource, ChangeSource.Kept {
     }
 
     /** Bytes of a text in which {@code \xNN} stands for one byte. */
-    static ByteString bytes(String text) {
+    public static ByteString bytes(String text) {
         ByteString.Output out = ByteString.newOutput();
         for (int i = 0; i < text.length(); i++) {
             if (text.startsWith("\\x", i)) {

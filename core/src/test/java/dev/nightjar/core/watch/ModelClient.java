@@ -6,6 +6,8 @@ package dev.nightjar.core.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatchOptions;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -49,7 +51,7 @@ final class ModelClient {
             default -> Math.max(random.nextInt(3) - 1, published - random.nextInt(40));
         };
         long id = random.nextInt(3) == 0 ? random.nextInt(9) - 1 : 0;
-        WatchCreate.Options options = new WatchCreate.Options(
+        WatchOptions options = new WatchOptions(
                 random.nextBoolean(),
                 random.nextInt(5) == 0,
                 random.nextInt(5) == 0,

@@ -7,6 +7,7 @@ package dev.nightjar.core.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.watch.model.WatchLimits;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -267,7 +268,7 @@ final class ModelRun {
     /** Whatever is queued, and what follows a rest of the shard. */
     private void runAll() {
         runQueued();
-        long left = Pace.MAX_REST_NANOS;
+        long left = WatchLimits.DEFAULT.maxThrottleDelay().toNanos();
         while (left > 0) {
             left = server.timer.advance(left);
             runQueued();

@@ -6,6 +6,7 @@ package dev.nightjar.core.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.watch.model.WatchLimits;
 import java.time.Duration;
 import java.util.Random;
 
@@ -23,7 +24,7 @@ final class ModelServer {
     ModelServer(Random random, MemoryStore store) {
         WatchLimits limits = limits(random);
         history = new OvertakenHistory(limits.historyBytes(), store.publishedRevision());
-        watchable = new WatchableStore(store, limits, counters, history, KeyBudget.ofHeap());
+        watchable = new WatchableStore(store, limits, counters, history, WatcherMemory.ofHeap());
         shard = watchable.openShard(new WatchEnvironment(loop, reader, timer, timer::now, random));
     }
 
@@ -38,7 +39,8 @@ final class ModelServer {
                 new WatchLimits.CatchUp(small.upTo(10), small.upTo(200), small.upTo(5), random.nextInt(6)),
                 new WatchLimits.Revision(small.upTo(2000), small.upTo(3000), small.upTo(80), small.upTo(4)),
                 new WatchLimits.Stream(1000, 1000, small.upTo(200), small.upTo(120), small.upTo(10)),
-                Duration.ofMillis(10));
+                Duration.ofMillis(10),
+                WatchLimits.DEFAULT.maxThrottleDelay());
     }
 
     private record Small(Random random, boolean always) {

@@ -5,6 +5,7 @@
 package dev.nightjar.core.watch;
 
 import dev.nightjar.core.mvcc.ChangeHistory;
+import dev.nightjar.core.watch.history.EventHistory;
 
 /** A recent history in which something happens, say a burst of writes, between two changes that a reader sees. */
 final class OvertakenHistory extends EventHistory {
@@ -22,7 +23,7 @@ final class OvertakenHistory extends EventHistory {
     }
 
     @Override
-    long read(long fromRevision, long toRevision, ChangeHistory.Visitor visitor) {
+    public long read(long fromRevision, long toRevision, ChangeHistory.Visitor visitor) {
         return super.read(fromRevision, toRevision, change -> {
             if (--changesLeft == 0) {
                 action.run();

@@ -7,6 +7,7 @@ package dev.nightjar.core.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import dev.nightjar.core.watch.model.EventBatch;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.slf4j.Logger;
@@ -91,8 +92,8 @@ class PlantedFaultTest {
         public void events(long watchId, long headerRevision, EventBatch batch, boolean fragment) {
             int size = batch.size();
             if (!fragment && size > 1 && batch.change(size - 2).revision() == batch.lastRevision()) {
-                super.events(watchId, headerRevision, batch.part(0, size - 1), false);
-                super.events(watchId, headerRevision, batch.part(size - 1, size), false);
+                super.events(watchId, headerRevision, batch.slice(0, size - 1), false);
+                super.events(watchId, headerRevision, batch.slice(size - 1, size), false);
             } else {
                 super.events(watchId, headerRevision, batch, fragment);
             }

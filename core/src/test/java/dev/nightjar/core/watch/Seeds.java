@@ -7,13 +7,13 @@ package dev.nightjar.core.watch;
 import java.util.Random;
 
 /** Seeds of random tests: from the system property {@code nightjar.seed}, else fixed and a fresh one. */
-final class Seeds {
+public final class Seeds {
     static final String PROPERTY = "nightjar.seed";
 
     private Seeds() {}
 
     /** The seed given by the property, else {@code count} seeds of which the first half never change. */
-    static long[] some(int count) {
+    public static long[] some(int count) {
         Long given = Long.getLong(PROPERTY);
         if (given != null) {
             return new long[] {given};
@@ -27,7 +27,7 @@ final class Seeds {
     }
 
     /** Tells how to see a failure again. */
-    static AssertionError failed(long seed, String test, Throwable cause) {
+    public static AssertionError failed(long seed, String test, Throwable cause) {
         return new AssertionError(
                 "seed " + seed + "; again with: JAVA_HOME=$(bash config/find-jdk) ./mvnw -pl core -am test"
                         + " -Dsurefire.failIfNoSpecifiedTests=false -Dtest=" + test + " -D" + PROPERTY + "=" + seed,

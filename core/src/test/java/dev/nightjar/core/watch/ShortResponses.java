@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.watch;
 
+import dev.nightjar.core.watch.model.EventBatch;
+
 /** A sink for tests in which every response is in memory as a whole. */
 interface ShortResponses extends WatchSink {
     @Override

@@ -6,6 +6,8 @@ package dev.nightjar.core.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.watch.model.WatcherState;
+import dev.nightjar.core.watch.stats.WatchSurvey.StalledStream;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
@@ -41,7 +43,8 @@ class StalledStreamsTest {
         assertThat(longest.lag()).isEqualTo(3);
         assertThat(longest.stream().lagging()).isEqualTo(3);
         assertThat(longest.stream().takesEvents()).isFalse();
-        assertThat(longest.nowNanos() - longest.sinceNanos()).isBetween(StalledStreams.STALLED_NANOS, seconds(41));
+        assertThat(longest.nowNanos() - longest.sinceNanos())
+                .isBetween(SyncVictimsLoop.STALL_THRESHOLD_NANOS, seconds(41));
         script.check("> wait 60000\n");
         assertThat(script.counters().stalled).as("counted once").isEqualTo(1);
     }

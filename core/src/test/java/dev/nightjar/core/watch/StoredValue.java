@@ -12,9 +12,9 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 
 /** A KeyValue as the store encodes it; all zero and empty but key and modRevision in a delete. */
-record StoredValue(ByteString key, long createRevision, long modRevision, long version, ByteString value) {
+public record StoredValue(ByteString key, long createRevision, long modRevision, long version, ByteString value) {
 
-    byte[] encode() {
+    public byte[] encode() {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         CodedOutputStream out = CodedOutputStream.newInstance(bytes);
         try {

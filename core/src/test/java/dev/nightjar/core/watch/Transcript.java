@@ -5,6 +5,7 @@
 package dev.nightjar.core.watch;
 
 import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.watch.model.EventBatch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;

@@ -6,6 +6,10 @@ package dev.nightjar.core.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatchOptions;
+import dev.nightjar.core.watch.model.WatcherState;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -20,7 +24,8 @@ class WatchCatchUpTest {
                 new WatchLimits.CatchUp(changes, bytes, watchers, 0),
                 WatchLimits.Revision.DEFAULT,
                 WatchLimits.Stream.DEFAULT,
-                WatchLimits.DEFAULT.progressInterval());
+                WatchLimits.DEFAULT.progressInterval(),
+                WatchLimits.DEFAULT.maxThrottleDelay());
     }
 
     @Test
@@ -178,6 +183,6 @@ class WatchCatchUpTest {
                 MemoryStore.bytes(end).toByteArray(),
                 start,
                 0,
-                new WatchCreate.Options(false, false, false, false, false));
+                new WatchOptions(false, false, false, false, false));
     }
 }

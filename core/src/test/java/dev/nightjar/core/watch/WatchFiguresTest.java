@@ -7,6 +7,10 @@ package dev.nightjar.core.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.watch.model.EventBatch;
+import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatchOptions;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -118,7 +122,7 @@ class WatchFiguresTest {
     }
 
     private static WatchCreate create(byte[] key) {
-        return new WatchCreate(key, new byte[0], 0, 0, new WatchCreate.Options(true, false, false, false, false));
+        return new WatchCreate(key, new byte[0], 0, 0, new WatchOptions(true, false, false, false, false));
     }
 
     private List<WatchStream> idleWatchers(CopyingSink sink) {

@@ -6,6 +6,8 @@ package dev.nightjar.core.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatchOptions;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -194,11 +196,7 @@ class WatchLifeTest {
         for (int i = 0; i < watchers; i++) {
             script.stream(stream)
                     .create(new WatchCreate(
-                            new byte[] {'a'},
-                            new byte[0],
-                            0,
-                            0,
-                            new WatchCreate.Options(false, false, false, false, false)));
+                            new byte[] {'a'}, new byte[0], 0, 0, new WatchOptions(false, false, false, false, false)));
         }
         script.run();
         script.takeOutput();

@@ -6,11 +6,12 @@ package dev.nightjar.core.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.watch.model.WatchLimits;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Every limit of turns, responses and streams is reached here; those of catching up are in {@link WatchCatchUpTest}.
+ * Every limit of turns, responses and streams is reached here; those of catching up are in {@code WatchCatchUpTest}.
  */
 class WatchLimitsTest {
     private static final long PLENTY = WatchLimits.DEFAULT.historyBytes();
@@ -22,7 +23,8 @@ class WatchLimitsTest {
                 WatchLimits.CatchUp.DEFAULT,
                 WatchLimits.Revision.DEFAULT,
                 WatchLimits.Stream.DEFAULT,
-                WatchLimits.DEFAULT.progressInterval());
+                WatchLimits.DEFAULT.progressInterval(),
+                WatchLimits.DEFAULT.maxThrottleDelay());
     }
 
     private static WatchLimits stream(WatchLimits.Stream stream) {
@@ -32,7 +34,8 @@ class WatchLimitsTest {
                 WatchLimits.CatchUp.DEFAULT,
                 WatchLimits.Revision.DEFAULT,
                 stream,
-                WatchLimits.DEFAULT.progressInterval());
+                WatchLimits.DEFAULT.progressInterval(),
+                WatchLimits.DEFAULT.maxThrottleDelay());
     }
 
     @Test
@@ -44,7 +47,8 @@ class WatchLimitsTest {
                 WatchLimits.CatchUp.DEFAULT,
                 revision,
                 WatchLimits.Stream.DEFAULT,
-                WatchLimits.DEFAULT.progressInterval());
+                WatchLimits.DEFAULT.progressInterval(),
+                WatchLimits.DEFAULT.maxThrottleDelay());
         new WatchScript(limits, PLENTY).check("""
                 > s create a to=z id=1
                 s 1 created @1

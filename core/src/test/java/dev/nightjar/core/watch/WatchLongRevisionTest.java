@@ -6,6 +6,7 @@ package dev.nightjar.core.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.watch.model.WatchLimits;
 import org.junit.jupiter.api.Test;
 
 /** A revision with more events than are held at a time is sent as it is read, and is still one response. */
@@ -17,7 +18,8 @@ class WatchLongRevisionTest {
                 WatchLimits.CatchUp.DEFAULT,
                 new WatchLimits.Revision(responseBytes, heldBytes, 10, 2),
                 WatchLimits.Stream.DEFAULT,
-                WatchLimits.DEFAULT.progressInterval());
+                WatchLimits.DEFAULT.progressInterval(),
+                WatchLimits.DEFAULT.maxThrottleDelay());
     }
 
     /** Responses of more than two changes are long. */

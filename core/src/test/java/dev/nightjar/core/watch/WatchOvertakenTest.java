@@ -6,6 +6,7 @@ package dev.nightjar.core.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.watch.model.WatchLimits;
 import org.junit.jupiter.api.Test;
 
 /**

@@ -6,6 +6,9 @@ package dev.nightjar.core.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatchOptions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,7 +23,8 @@ class WatchProgressTest {
             WatchLimits.CatchUp.DEFAULT,
             WatchLimits.Revision.DEFAULT,
             WatchLimits.Stream.DEFAULT,
-            Duration.ofMillis(200));
+            Duration.ofMillis(200),
+            WatchLimits.DEFAULT.maxThrottleDelay());
 
     private final WatchScript script = new WatchScript(LIMITS, LIMITS.historyBytes());
 
@@ -50,7 +54,8 @@ class WatchProgressTest {
                         LIMITS.catchUp(),
                         LIMITS.revision(),
                         LIMITS.stream(),
-                        LIMITS.progressInterval()),
+                        LIMITS.progressInterval(),
+                        WatchLimits.DEFAULT.maxThrottleDelay()),
                 LIMITS.historyBytes());
         busy.check("""
                 > idle create a progress
@@ -308,7 +313,7 @@ class WatchProgressTest {
                         new byte[0],
                         1,
                         0,
-                        new WatchCreate.Options(true, false, false, false, false)));
+                        new WatchOptions(true, false, false, false, false)));
         script.run();
         var lines = script.takeOutput();
         assertThat(lines.getFirst()).isEqualTo("s 1 created @1002");

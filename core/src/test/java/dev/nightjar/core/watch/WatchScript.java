@@ -7,6 +7,9 @@ package dev.nightjar.core.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatchOptions;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -56,7 +59,7 @@ final class WatchScript {
 
     WatchScript(WatchLimits limits, long historyBytes) {
         history = new OvertakenHistory(historyBytes, store.publishedRevision());
-        watchable = new WatchableStore(store, limits, counters, history, new KeyBudget(KEY_BYTES, 0));
+        watchable = new WatchableStore(store, limits, counters, history, new WatcherMemory(KEY_BYTES, 0));
         shard = watchable.openShard(new WatchEnvironment(loop, reader, timer, timer::now, new Random(1)));
         quota = new WatcherQuota(limits.stream().watchersPerConnection());
     }
@@ -249,7 +252,7 @@ final class WatchScript {
                 MemoryStore.bytes(end == null ? "" : end).toByteArray(),
                 start == null ? 0 : Long.parseLong(start),
                 id == null ? 0 : Long.parseLong(id),
-                new WatchCreate.Options(
+                new WatchOptions(
                         options.contains("progress"),
                         options.contains("noput"),
                         options.contains("nodelete"),

@@ -7,6 +7,10 @@ package dev.nightjar.core.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.watch.history.EventHistory;
+import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatchOptions;
 import org.junit.jupiter.api.Test;
 
 /** Streams that do not take what there is for them: victims, and their way back. */
@@ -162,7 +166,8 @@ class WatchSlowStreamTest {
                 new WatchLimits.CatchUp(10_000, 1 << 20, 2000, 1),
                 usual.revision(),
                 usual.stream(),
-                usual.progressInterval());
+                usual.progressInterval(),
+                WatchLimits.DEFAULT.maxThrottleDelay());
         new WatchScript(readBehind, historyOf(3)).check("""
                 > s create k prev
                 s 0 created @1
@@ -270,11 +275,11 @@ class WatchSlowStreamTest {
 
     @Test
     void more_victims_than_are_taken_up_at_a_time_all_come_back() {
-        int watchers = CatchUp.RESUMED_VICTIMS * 2 + 1;
+        int watchers = SyncVictimsLoop.MAX_VICTIMS_PER_STEP * 2 + 1;
         WatchStream stream = script.stream("s");
         for (int i = 0; i < watchers; i++) {
             stream.create(new WatchCreate(
-                    new byte[] {'a'}, new byte[0], 0, 0, new WatchCreate.Options(false, false, false, false, false)));
+                    new byte[] {'a'}, new byte[0], 0, 0, new WatchOptions(false, false, false, false, false)));
         }
         script.run();
         script.sink("s").room(0);

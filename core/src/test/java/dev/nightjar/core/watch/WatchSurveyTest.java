@@ -8,6 +8,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatchOptions;
+import dev.nightjar.core.watch.model.WatcherState;
+import dev.nightjar.core.watch.stats.WatchSurvey;
+import dev.nightjar.core.watch.stats.WatchSurvey.WatchTotals;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -95,10 +101,10 @@ class WatchSurveyTest {
                             + request.options();
                 })
                 .containsExactlyInAnyOrder(
-                        "7 k/-k0 " + new WatchCreate.Options(false, false, true, true, false),
-                        "0 k-\\x00 " + new WatchCreate.Options(true, true, false, false, false),
-                        "1 a-c " + new WatchCreate.Options(false, false, false, false, true),
-                        "2 \\x00- " + new WatchCreate.Options(false, false, false, false, false));
+                        "7 k/-k0 " + new WatchOptions(false, false, true, true, false),
+                        "0 k-\\x00 " + new WatchOptions(true, true, false, false, false),
+                        "1 a-c " + new WatchOptions(false, false, false, false, true),
+                        "2 \\x00- " + new WatchOptions(false, false, false, false, false));
     }
 
     private static String text(byte[] bytes) {
@@ -107,7 +113,7 @@ class WatchSurveyTest {
 
     @Test
     void many_watchers_are_looked_at_in_short_tasks_while_they_come_and_go() {
-        int count = 5 * ShardSurvey.LOOKS;
+        int count = 5 * StatsCollector.MAX_VISITS_PER_STEP;
         WatchStream stream = script.stream("s");
         WatchCreate request = create("a", 0);
         for (int i = 0; i < count; i++) {
@@ -127,7 +133,7 @@ class WatchSurveyTest {
             stream.cancel(tasks);
             stream.create(request);
         }
-        assertThat(tasks).isGreaterThanOrEqualTo(count / ShardSurvey.LOOKS);
+        assertThat(tasks).isGreaterThanOrEqualTo(count / StatsCollector.MAX_VISITS_PER_STEP);
         assertThat(result.join().slowest(count))
                 .hasSizeBetween(count - 2 * tasks, count)
                 .extracting(watcher -> watcher.request().watchId())
@@ -193,7 +199,6 @@ class WatchSurveyTest {
 
     private static WatchCreate create(String key, long start) {
         byte[] bytes = MemoryStore.bytes(key).toByteArray();
-        return new WatchCreate(
-                bytes, new byte[0], start, 0, new WatchCreate.Options(false, false, false, false, false));
+        return new WatchCreate(bytes, new byte[0], start, 0, new WatchOptions(false, false, false, false, false));
     }
 }

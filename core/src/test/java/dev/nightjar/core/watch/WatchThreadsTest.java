@@ -7,6 +7,11 @@ package dev.nightjar.core.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.watch.history.EventHistory;
+import dev.nightjar.core.watch.model.EventBatch;
+import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatchOptions;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -96,7 +101,7 @@ class WatchThreadsTest {
                     new byte[0],
                     start,
                     key,
-                    new WatchCreate.Options(false, false, false, true, false)));
+                    new WatchOptions(false, false, false, true, false)));
         }
 
         @Override
@@ -205,7 +210,11 @@ class WatchThreadsTest {
         int perShard = Pace.values().length;
         CountDownLatch done = new CountDownLatch(loops.size() * perShard * (SequenceStore.KEYS - 1));
         WatchableStore watchable = new WatchableStore(
-                store, WatchLimits.DEFAULT, WatchObserver.NONE, new EventHistory(HISTORY_BYTES, 1), KeyBudget.ofHeap());
+                store,
+                WatchLimits.DEFAULT,
+                WatchObserver.NONE,
+                new EventHistory(HISTORY_BYTES, 1),
+                WatcherMemory.ofHeap());
         List<Client> clients = new ArrayList<>();
         CountDownLatch ready = new CountDownLatch(loops.size());
         for (ExecutorService thread : loops) {

@@ -6,7 +6,7 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.core.watch.WatchLimits;
+import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.maintenance.CompactionSettings;
 import java.nio.file.Path;

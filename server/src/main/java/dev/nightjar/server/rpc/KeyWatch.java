@@ -5,11 +5,12 @@
 package dev.nightjar.server.rpc;
 
 import dev.nightjar.core.mvcc.Change;
-import dev.nightjar.core.watch.EventBatch;
-import dev.nightjar.core.watch.WatchCreate;
 import dev.nightjar.core.watch.WatchSink;
 import dev.nightjar.core.watch.WatchStream;
 import dev.nightjar.core.watch.WatcherQuota;
+import dev.nightjar.core.watch.model.EventBatch;
+import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.server.node.Node;
 import io.netty.channel.EventLoop;
 import java.util.function.BooleanSupplier;
@@ -45,7 +46,7 @@ final class KeyWatch implements WatchSink {
      * @param rangeEnd as the API has it
      */
     KeyWatch start(byte[] key, byte[] rangeEnd, long startRevision) {
-        WatchCreate.Options plain = new WatchCreate.Options(false, false, false, false, false);
+        WatchOptions plain = new WatchOptions(false, false, false, false, false);
         stream.create(new WatchCreate(key, rangeEnd, startRevision, 0, plain));
         return this;
     }

@@ -11,13 +11,14 @@ import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.auth.Access;
-import dev.nightjar.core.watch.EventBatch;
-import dev.nightjar.core.watch.StalledClientException;
-import dev.nightjar.core.watch.WatchCreate;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchSink;
+import dev.nightjar.core.watch.WatchSink.StalledClientException;
 import dev.nightjar.core.watch.WatchStream;
 import dev.nightjar.core.watch.WatcherQuota;
+import dev.nightjar.core.watch.model.EventBatch;
+import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.server.rpc.WatchEncoder.Flags;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Metadata;
@@ -181,7 +182,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
                 bytes(request.getRangeEnd()),
                 request.getStartRevision(),
                 request.getWatchId(),
-                new WatchCreate.Options(
+                new WatchOptions(
                         request.getProgressNotify(), noPut, noDelete, request.getPrevKv(), request.getFragment()));
     }
 

@@ -5,7 +5,7 @@
 package dev.nightjar.server.rpc;
 
 import dev.nightjar.core.mvcc.Change;
-import dev.nightjar.core.watch.EventBatch;
+import dev.nightjar.core.watch.model.EventBatch;
 import io.netty.buffer.ByteBuf;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;

@@ -9,7 +9,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.RangeQuery;
-import dev.nightjar.core.watch.WatchLimits;
+import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.node.Node.NodeObservers;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.UnusableFilesException;

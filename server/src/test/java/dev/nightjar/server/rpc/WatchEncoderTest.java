@@ -13,15 +13,16 @@ import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.WriteTxn;
-import dev.nightjar.core.watch.EventBatch;
-import dev.nightjar.core.watch.WatchCreate;
 import dev.nightjar.core.watch.WatchEnvironment;
-import dev.nightjar.core.watch.WatchLimits;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchSink;
 import dev.nightjar.core.watch.WatchStream;
 import dev.nightjar.core.watch.WatchableStore;
 import dev.nightjar.core.watch.WatcherQuota;
+import dev.nightjar.core.watch.model.EventBatch;
+import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.server.TestStore;
 import dev.nightjar.server.rpc.WatchEncoder.Flags;
 import io.netty.buffer.ByteBuf;
@@ -200,8 +201,8 @@ final class WatchEncoderTest {
             WatchStream stream = watches.openShard(new WatchEnvironment(
                             loop::add, Runnable::run, (task, nanos) -> {}, () -> 0, new SplittableRandom(1)))
                     .openStream(encoding, new WatcherQuota(10));
-            stream.create(new WatchCreate(
-                    bytes("k"), new byte[0], 0, 1, new WatchCreate.Options(false, false, false, true, false)));
+            stream.create(
+                    new WatchCreate(bytes("k"), new byte[0], 0, 1, new WatchOptions(false, false, false, true, false)));
             WriteTxn put = store.begin();
             put.put(bytes("k"), ByteBuffer.allocate(valueBytes), 7);
             put.end();

@@ -14,7 +14,7 @@ import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.core.watch.WatchLimits;
+import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.Node.NodeObservers;
 import dev.nightjar.server.node.NodeSettings;
@@ -67,7 +67,8 @@ final class WatcherQuotaTest {
                         stream.responseBytes(),
                         stream.fragmentBytes(),
                         stream.canceledIds()),
-                WatchLimits.DEFAULT.progressInterval());
+                WatchLimits.DEFAULT.progressInterval(),
+                WatchLimits.DEFAULT.maxThrottleDelay());
         MemberId self = new MemberId(5);
         node = Node.start(
                 new NodeSettings(

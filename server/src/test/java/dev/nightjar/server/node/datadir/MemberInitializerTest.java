@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.core.watch.WatchLimits;
+import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.Node.NodeObservers;
 import dev.nightjar.server.node.NodeSettings;

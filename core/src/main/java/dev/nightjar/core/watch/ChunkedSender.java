@@ -1,0 +1,232 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.watch;
+
+import dev.nightjar.core.watch.catchup.ChunkedResponse;
+import dev.nightjar.core.watch.history.WatchHistory;
+import dev.nightjar.core.watch.model.EventBatch;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatcherState;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends {@link ChunkedResponse}s. A stream has at most one in progress and sends nothing else until it ends. A chunk is
+ * read only when the stream can accept it, and the shard reads one chunk at a time, which bounds the memory. Afterwards
+ * the watcher continues from the next revision like any unsynced watcher.
+ */
+final class ChunkedSender {
+    private static final long MAX_MESSAGE_BYTES = Integer.MAX_VALUE - 1024;
+
+    /** The chunked responses of one stream. */
+    static final class State {
+        final Watcher.Queue waiting = new Watcher.Queue();
+
+        /** Whether the stream is queued in the {@link UnsyncedGroup}. */
+        boolean scheduled;
+
+        /** The recipient of {@link #response}. */
+        @Nullable
+        Watcher watcher;
+
+        private @Nullable ChunkedResponse response;
+        private @Nullable ChunkedResponse beingRead;
+
+        /** Whether the stall timer is running. It is not restarted when a response is aborted and retried. */
+        private boolean stalled;
+
+        void clear() {
+            waiting.clear();
+            endResponse();
+        }
+
+        /** Drops the current response. One that is being read is closed when the read completes. */
+        private void endResponse() {
+            if (response != null && response != beingRead) {
+                response.close();
+            }
+            response = null;
+            watcher = null;
+        }
+    }
+
+    private final UnsyncedGroup unsynced;
+    private final VictimGroup victims;
+    private final WatcherStateMachine watchers;
+    private final ResponseWriter writer;
+    private final WatchHistory history;
+    private final ShardScheduler scheduler;
+    private final WatchLimits.Revision limits;
+    private final Consumer<StreamState> onResponseEnd;
+    private boolean reading;
+
+    /** @param onResponseEnd called when a stream is free for other responses again */
+    ChunkedSender(
+            UnsyncedGroup unsynced,
+            VictimGroup victims,
+            WatcherStateMachine watchers,
+            ResponseWriter writer,
+            WatchHistory history,
+            ShardScheduler scheduler,
+            WatchLimits.Revision limits,
+            Consumer<StreamState> onResponseEnd) {
+        this.unsynced = unsynced;
+        this.victims = victims;
+        this.watchers = watchers;
+        this.writer = writer;
+        this.history = history;
+        this.scheduler = scheduler;
+        this.limits = limits;
+        this.onResponseEnd = onResponseEnd;
+    }
+
+    /** Advances the response of one stream and returns whether more can be done immediately. */
+    boolean sendChunks() {
+        StreamState stream = reading ? null : unsynced.pollChunked();
+        if (stream != null) {
+            advance(stream);
+        }
+        return !reading && unsynced.hasChunked();
+    }
+
+    void onWritable(StreamState stream) {
+        State state = stream.chunked;
+        state.stalled = false;
+        if (state.response != null || !state.waiting.isEmpty()) {
+            unsynced.scheduleChunked(stream);
+            scheduler.schedule();
+        }
+    }
+
+    /**
+     * Releases the snapshot held for a stalled client. A partly sent response fails the stream; an unsent one is
+     * retried later.
+     */
+    void abort(StreamState stream) {
+        State state = stream.chunked;
+        Watcher watcher = state.watcher;
+        if (state.response == null || watcher == null) {
+            return;
+        }
+        if (state.response.isStarted()) {
+            writer.fail(stream, new WatchSink.StalledClientException());
+        } else {
+            state.endResponse();
+            unsynced.addChunked(watcher);
+            scheduler.schedule();
+        }
+    }
+
+    private void advance(StreamState stream) {
+        State state = stream.chunked;
+        while (state.response == null && !state.waiting.isEmpty()) {
+            Watcher next = Objects.requireNonNull(state.waiting.poll());
+            if (next.state() == WatcherState.UNSYNCED) {
+                state.response = newResponse(next);
+                state.watcher = next;
+            }
+        }
+        ChunkedResponse response = state.response;
+        Watcher watcher = state.watcher;
+        if (response == null || watcher == null) {
+            return;
+        }
+        if (isCanceled(watcher, response)) {
+            state.endResponse();
+            unsynced.scheduleChunked(stream);
+        } else if (response.hasChunk()) {
+            write(watcher, response);
+        } else if (acceptsChunk(stream, response)) {
+            reading = true;
+            state.beingRead = response;
+            scheduler.readHistory(response::read, _ -> onRead(watcher, response));
+        } else if (!state.stalled) {
+            state.stalled = true;
+            victims.restartStallTimer(stream);
+        }
+    }
+
+    private ChunkedResponse newResponse(Watcher watcher) {
+        Consumer<EventBatch> meter = watcher.options.fragment() ? null : watcher.stream.sink.newMeter();
+        return new ChunkedResponse(
+                history,
+                limits,
+                watcher.range(),
+                watcher.options,
+                watcher.nextRevision(),
+                watcher.noPrevKvRevision(),
+                meter);
+    }
+
+    private void onRead(Watcher watcher, ChunkedResponse response) {
+        StreamState stream = watcher.stream;
+        reading = false;
+        stream.chunked.beingRead = null;
+        Throwable failure = response.failure();
+        if (stream.chunked.response != response) {
+            // The response was aborted or the stream closed during the read.
+            response.close();
+            if (!stream.isClosed()) {
+                unsynced.scheduleChunked(stream);
+            }
+        } else if (failure != null) {
+            writer.fail(stream, failure);
+        } else if (response.isCompacted()) {
+            stream.chunked.endResponse();
+            if (watcher.state() == WatcherState.UNSYNCED) {
+                watchers.cancelCompacted(watcher, history.compactedRevision());
+            }
+            unsynced.scheduleChunked(stream);
+        } else if (response.eventBytes() > MAX_MESSAGE_BYTES) {
+            writer.fail(
+                    stream,
+                    new IllegalStateException("the events of revision " + response.lastRevision()
+                            + " are longer than a message may be; a watch that allows fragments gets them"));
+        } else if (response.hasChunk() && !isCanceled(watcher, response)) {
+            // Write immediately; otherwise every queued stream would hold a chunk in memory.
+            write(watcher, response);
+        } else {
+            continueResponse(watcher, response);
+        }
+    }
+
+    private void write(Watcher watcher, ChunkedResponse response) {
+        if (!acceptsChunk(watcher.stream, response)) {
+            victims.restartStallTimer(watcher.stream);
+            return;
+        }
+        writer.writeChunk(watcher, response);
+        if (!watcher.stream.isClosed()) {
+            continueResponse(watcher, response);
+        }
+    }
+
+    private void continueResponse(Watcher watcher, ChunkedResponse response) {
+        StreamState stream = watcher.stream;
+        if (response.isFinished()) {
+            stream.chunked.endResponse();
+            if (watcher.state() == WatcherState.UNSYNCED) {
+                if (response.isStarted()) {
+                    watcher.onReported(response.lastRevision());
+                }
+                watchers.advance(watcher, response.lastRevision() + 1);
+            }
+            onResponseEnd.accept(stream);
+        } else {
+            victims.restartStallTimer(stream);
+        }
+        unsynced.scheduleChunked(stream);
+    }
+
+    private static boolean acceptsChunk(StreamState stream, ChunkedResponse response) {
+        return (response.isStarted() || stream.sink.isWritable()) && stream.sink.takesPart();
+    }
+
+    /** A started response is completed even if its watcher is canceled, because it is one message on the wire. */
+    private static boolean isCanceled(Watcher watcher, ChunkedResponse response) {
+        return !response.isStarted() && watcher.state() == WatcherState.CLOSED;
+    }
+}

@@ -1,0 +1,164 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.watch;
+
+import dev.nightjar.core.watch.match.KeyRange;
+import dev.nightjar.core.watch.match.OpenHashTable;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.stats.WatchSurvey.StreamView;
+import java.util.LinkedHashSet;
+import java.util.SequencedSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The engine's state for one stream: its watchers, their queues, and the counters that progress notifications depend
+ * on.
+ */
+final class StreamState {
+    final WatchSink sink;
+    final WatcherTable watchers;
+
+    /** Synced watchers that have matches in the current dispatch round. */
+    final Watcher.Queue pending = new Watcher.Queue();
+
+    final Watcher.Queue victims = new Watcher.Queue();
+    final ChunkedSender.State chunked = new ChunkedSender.State();
+    final ProgressNotifier.State progress;
+
+    /** Watchers that are unsynced or victims. */
+    int laggingWatchers;
+
+    /** See {@link Watcher#setBlocked}. */
+    int blockedWatchers;
+
+    /** Watchers with a start revision in the future. It is noticed lazily that a start has been reached. */
+    int futureWatchers;
+
+    /** Watchers that requested periodic progress notifications. */
+    int progressWatchers;
+
+    /** The highest revision that a watcher had received when it became synced. It can exceed the cursor. */
+    long maxSyncedRevision;
+
+    /** The revision of the last progress notification for the whole stream, or 0 if a watcher was added since. */
+    long broadcastRevision;
+
+    /** Whether the stream is queued for the {@link SyncVictimsLoop}. */
+    boolean resumingVictims;
+
+    boolean needsFlush;
+
+    /** The index in the {@link StreamRegistry}, or -1 once the stream is closed. */
+    int registryIndex;
+
+    private final long number;
+    private final WatcherQuota quota;
+    private final WatcherMemory memory;
+    private final WatchLimits.Stream limits;
+
+    /** IDs canceled by compaction, oldest first. Clients cancel them again and expect a response. Allocated lazily. */
+    private @Nullable SequencedSet<Long> compactedIds;
+
+    StreamState(
+            long number,
+            WatchSink sink,
+            WatcherQuota quota,
+            WatcherMemory memory,
+            WatchLimits.Stream limits,
+            long hashSeed,
+            ProgressNotifier.State progress) {
+        this.number = number;
+        this.sink = sink;
+        this.quota = quota;
+        this.memory = memory;
+        this.limits = limits;
+        this.progress = progress;
+        watchers = new WatcherTable(hashSeed);
+    }
+
+    boolean isClosed() {
+        return registryIndex < 0;
+    }
+
+    /** Returns the error message for the client if another watcher would exceed a limit, or null. */
+    @Nullable
+    String checkLimits(KeyRange range) {
+        if (watchers.size() >= limits.watchersPerStream()) {
+            return "etcdserver: too many watchers on the stream";
+        }
+        if (quota.isFull()) {
+            return "etcdserver: too many watchers on the connection";
+        }
+        return memory.hasCapacityFor(range) ? null : "etcdserver: the keys of all watchers take too much memory";
+    }
+
+    void add(Watcher watcher) {
+        watchers.add(watcher);
+        quota.acquire();
+        memory.acquire(watcher.range());
+        broadcastRevision = 0;
+        progressWatchers += watcher.options.progressNotify() ? 1 : 0;
+    }
+
+    void remove(Watcher watcher) {
+        watchers.remove(watcher);
+        progressWatchers -= watcher.options.progressNotify() ? 1 : 0;
+        watcher.setFutureStart(false);
+    }
+
+    void releaseQuota(Watcher watcher) {
+        quota.release();
+        memory.release(watcher.range());
+    }
+
+    void addCompactedId(long id) {
+        if (compactedIds == null) {
+            compactedIds = new LinkedHashSet<>();
+        }
+        compactedIds.add(id);
+        if (compactedIds.size() > limits.canceledIds()) {
+            compactedIds.removeFirst();
+        }
+    }
+
+    boolean removeCompactedId(long id) {
+        return compactedIds != null && compactedIds.remove(id);
+    }
+
+    boolean isIdInUse(long id) {
+        return watchers.get(id) != null || (compactedIds != null && compactedIds.contains(id));
+    }
+
+    StreamView info() {
+        return new StreamView(
+                number, sink.client(), watchers.size(), laggingWatchers, sink.queuedBytes(), sink.isWritable());
+    }
+
+    /** The watchers of a stream by ID. */
+    static final class WatcherTable extends OpenHashTable<Watcher> {
+        private final long multiplier;
+
+        WatcherTable(long hashSeed) {
+            multiplier = hashSeed | 1;
+        }
+
+        @Nullable
+        Watcher get(long id) {
+            long hash = id * multiplier;
+            for (int slot = firstCandidate(hash); slot >= 0; slot = nextCandidate(slot, hash)) {
+                Watcher watcher = elementAt(slot);
+                if (watcher != null && watcher.id == id) {
+                    return watcher;
+                }
+            }
+            return null;
+        }
+
+        @Override
+        protected long hash(Watcher watcher) {
+            return watcher.id * multiplier;
+        }
+    }
+}

@@ -1,0 +1,209 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.watch;
+
+import dev.nightjar.common.Throttle;
+import dev.nightjar.core.watch.catchup.CatchUpPass;
+import dev.nightjar.core.watch.catchup.HistoryScan;
+import dev.nightjar.core.watch.history.WatchHistory;
+import dev.nightjar.core.watch.match.Matches;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatcherState;
+import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * etcd's {@code syncWatchersLoop}: brings unsynced watchers up to the cursor.
+ *
+ * <p>The {@link UnsyncedGroup} chooses the watchers for a {@link CatchUpPass}, the pass reads a bounded part of history
+ * once for all of them, and this class writes the responses. A watcher that reaches the cursor becomes synced; the
+ * others wait for another pass.
+ *
+ * <p>Two passes can be in progress. The one for recent watchers reads from memory on the event loop. The one for old
+ * watchers runs on a history reader, and is throttled while the store is being written.
+ */
+final class SyncWatchersLoop {
+    /** Generous, because recent watchers must catch up faster than new writes arrive. */
+    private static final long RECENT_SLICE_NANOS = 4 * ShardScheduler.TIME_SLICE_NANOS;
+
+    private static final long OLD_SLICE_NANOS = 100_000;
+
+    /** Writing responses also loads the kernel and the clients, so the throttle counts that time several times. */
+    private static final int WRITE_WEIGHT = 6;
+
+    private final UnsyncedGroup unsynced;
+    private final WatcherStateMachine watchers;
+    private final ResponseWriter writer;
+    private final WatchHistory history;
+    private final ShardScheduler scheduler;
+    private final WatchObserver observer;
+    private final int maxResponses;
+    private final Predicate<Watcher> eligible;
+    private final Throttle throttle;
+    private final ShardScheduler.Wakeup throttleWakeup;
+
+    private @Nullable CompletedPass recentPass;
+    private @Nullable CompletedPass oldPass;
+
+    /** Whether a pass for old watchers is running on a history reader. */
+    private boolean reading;
+
+    SyncWatchersLoop(
+            UnsyncedGroup unsynced,
+            WatcherStateMachine watchers,
+            ResponseWriter writer,
+            WatchHistory history,
+            ShardScheduler scheduler,
+            WatchLimits limits,
+            WatchObserver observer) {
+        this.unsynced = unsynced;
+        this.watchers = watchers;
+        this.writer = writer;
+        this.history = history;
+        this.scheduler = scheduler;
+        this.observer = observer;
+        maxResponses = limits.turn().responses();
+        eligible = watchers::prepareCatchUp;
+        throttle = new Throttle(1, limits.maxThrottleDelay());
+        throttleWakeup = scheduler.newWakeup();
+    }
+
+    /** Does a bounded amount of catch-up and returns whether more can be done immediately. */
+    boolean syncWatchers() {
+        syncRecent();
+        return syncOld() || recentPass != null || unsynced.hasRecent();
+    }
+
+    private void syncRecent() {
+        if (recentPass == null) {
+            HistoryScan<Watcher> scan = unsynced.chooseRecent(eligible);
+            if (scan == null) {
+                return;
+            }
+            scan.run();
+            unsynced.onRecentScanned(scan);
+            recentPass = complete(scan);
+        }
+        if (deliver(recentPass, RECENT_SLICE_NANOS)) {
+            recentPass = null;
+        }
+    }
+
+    private boolean syncOld() {
+        if (!hasOldWork()) {
+            return false;
+        }
+        long start = scheduler.nanoTime();
+        long delayNanos = throttle.remainingNanos(start);
+        if (delayNanos > 0) {
+            throttleWakeup.scheduleIn(delayNanos);
+            return false;
+        }
+        if (oldPass != null) {
+            if (deliver(oldPass, OLD_SLICE_NANOS)) {
+                oldPass = null;
+            }
+            recordWork(WRITE_WEIGHT * (scheduler.nanoTime() - start));
+        } else {
+            CatchUpPass<Watcher> pass = unsynced.chooseOld(eligible);
+            if (pass != null) {
+                reading = true;
+                scheduler.readHistory(pass::run, readNanos -> onOldPassRead(pass, readNanos));
+            }
+        }
+        return hasOldWork();
+    }
+
+    private boolean hasOldWork() {
+        return oldPass != null || (!reading && unsynced.hasOld());
+    }
+
+    private void onOldPassRead(CatchUpPass<Watcher> pass, long readNanos) {
+        reading = false;
+        oldPass = complete(pass);
+        if (pass instanceof HistoryScan<?> scan) {
+            unsynced.onOldScanned(scan);
+        }
+        recordWork(readNanos);
+    }
+
+    private void recordWork(long nanos) {
+        throttle.record(nanos, history.publishedRevision(), scheduler.nanoTime());
+    }
+
+    private CompletedPass complete(CatchUpPass<Watcher> pass) {
+        observer.scanned(pass.changes());
+        return new CompletedPass(pass);
+    }
+
+    /** Writes responses for up to one time slice and returns whether the pass is fully delivered. */
+    private boolean deliver(CompletedPass completed, long sliceNanos) {
+        List<CatchUpPass.Entry<Watcher>> entries = completed.pass.entries();
+        long start = scheduler.nanoTime();
+        for (int budget = maxResponses; budget > 0 && completed.nextEntry < entries.size(); budget--) {
+            if (deliverNext(completed.pass, entries.get(completed.nextEntry))) {
+                completed.nextEntry++;
+            }
+            if (scheduler.nanoTime() - start >= sliceNanos) {
+                break;
+            }
+        }
+        if (completed.nextEntry < entries.size()) {
+            return false;
+        }
+        completed.pass.release();
+        return true;
+    }
+
+    /** Writes at most one response to a watcher and returns whether the pass is finished with it. */
+    private boolean deliverNext(CatchUpPass<Watcher> pass, CatchUpPass.Entry<Watcher> entry) {
+        Watcher watcher = entry.watcher();
+        if (watcher.state() != WatcherState.UNSYNCED) {
+            return true;
+        }
+        Throwable failure = pass.failure();
+        if (failure != null) {
+            writer.fail(watcher.stream, failure);
+            return true;
+        }
+        if (pass.needsScan(entry)) {
+            watcher.setDense(true);
+            unsynced.add(watcher);
+            return true;
+        }
+        long endRevision = pass.endRevision(entry);
+        Matches matches = entry.range().matches();
+        if (matches == null) {
+            watcher.setDense(false);
+            watchers.advance(watcher, endRevision);
+            return true;
+        }
+        ResponseWriter.Result result = writer.writeNext(watcher, matches, endRevision - 1);
+        if (watcher.state() == WatcherState.CLOSED) {
+            return true;
+        }
+        switch (result) {
+            case MORE -> {
+                return false;
+            }
+            case COMPLETE -> watchers.advance(watcher, endRevision);
+            case RETRY -> watchers.retry(watcher);
+            case NOT_WRITABLE -> watchers.toVictim(watcher);
+            case OVERSIZED -> watchers.toChunked(watcher);
+        }
+        return true;
+    }
+
+    /** A pass that has run, and the position of its delivery. */
+    private static final class CompletedPass {
+        final CatchUpPass<Watcher> pass;
+        int nextEntry;
+
+        CompletedPass(CatchUpPass<Watcher> pass) {
+            this.pass = pass;
+        }
+    }
+}

@@ -1,0 +1,82 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.watch;
+
+import dev.nightjar.core.watch.match.RangeIndex;
+import dev.nightjar.core.watch.match.WatchedRange;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** The watchers that are up to date with the shard, indexed by key range. */
+final class SyncedGroup {
+    private final RangeIndex<Watcher> index;
+    private long cursor;
+    private long matchedRevision;
+    private @Nullable Watcher iterator;
+
+    SyncedGroup(long hashSeed) {
+        index = new RangeIndex<>(hashSeed);
+    }
+
+    /** Returns the revision up to which all events have been written, or queued in the current dispatch round. */
+    long cursor() {
+        return cursor;
+    }
+
+    void setCursor(long revision) {
+        cursor = revision;
+    }
+
+    /**
+     * Returns the highest revision that has been matched against the index, at least in part. It can exceed the cursor.
+     */
+    long matchedRevision() {
+        return matchedRevision;
+    }
+
+    void setMatchedRevision(long revision) {
+        matchedRevision = revision;
+    }
+
+    /** Returns whether a watcher needs only revisions that have not been matched yet, and so would miss nothing. */
+    boolean canJoin(Watcher watcher) {
+        return watcher.nextRevision() > Math.max(cursor, matchedRevision);
+    }
+
+    void add(Watcher watcher) {
+        index.add(watcher);
+    }
+
+    void remove(Watcher watcher) {
+        if (watcher == iterator) {
+            iterator = watcher.next();
+        }
+        index.remove(watcher);
+    }
+
+    boolean isEmpty() {
+        return index.size() == 0;
+    }
+
+    /** Visits the ranges that contain a key. */
+    void match(byte[] key, Consumer<WatchedRange<Watcher>> visitor) {
+        index.match(key, visitor);
+    }
+
+    /** Starts an iteration over the watchers of a range. It may span tasks and tolerates removals. */
+    void iterate(WatchedRange<Watcher> range) {
+        iterator = range.first();
+    }
+
+    /** Returns the next watcher of the iteration, or null at its end. */
+    @Nullable
+    Watcher next() {
+        Watcher watcher = iterator;
+        if (watcher != null) {
+            iterator = watcher.next();
+        }
+        return watcher;
+    }
+}

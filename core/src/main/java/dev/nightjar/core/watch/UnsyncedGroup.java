@@ -1,0 +1,234 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.watch;
+
+import dev.nightjar.core.watch.catchup.CatchUpPass;
+import dev.nightjar.core.watch.catchup.HistoryScan;
+import dev.nightjar.core.watch.catchup.KeyLookup;
+import dev.nightjar.core.watch.history.WatchHistory;
+import dev.nightjar.core.watch.model.WatchLimits;
+import java.util.ArrayDeque;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The watchers that are behind the shard, ordered by the next revision they need. Like etcd's
+ * {@code watcherGroup.choose}, it selects the watchers for the next catch-up pass.
+ *
+ * <ul>
+ *   <li><em>Recent</em> watchers lag by only a few revisions. They get their own passes; otherwise a busy store would
+ *       stay ahead of them forever.
+ *   <li><em>Old</em> watchers share {@link HistoryScan}s. Two strategies alternate, so that neither the oldest nor the
+ *       newest starve. The <em>sweep</em> moves from old to new revisions like an elevator and then restarts. The
+ *       <em>nearest</em> scan serves the watchers with the least left to read.
+ *   <li><em>Distant</em> watchers lag by more than one scan can read. They first try a {@link KeyLookup}; lookups
+ *       alternate with scans.
+ *   <li><em>Chunked</em> watchers wait for a {@link ChunkedResponse}, in a queue on their stream.
+ * </ul>
+ *
+ * <pre>
+ *   old watchers at revisions 2, 2, 900, 49000, 50000; a scan reads 10000 revisions
+ *   sweep     from 2       advances 2, 2 and 900 to 10002
+ *   nearest   from 49000   advances 49000 and 50000 to the end
+ *   sweep     from 10002   ...
+ * </pre>
+ */
+final class UnsyncedGroup {
+    private static final int MAX_INLINE_WATCHERS = 1000;
+
+    private final WatchHistory history;
+    private final WatchLimits limits;
+    private final long hashSeed;
+    private final TreeMap<Long, Watcher.Queue> byRevision = new TreeMap<>();
+    private final Watcher.Queue distant = new Watcher.Queue();
+    private final ArrayDeque<StreamState> chunkedStreams = new ArrayDeque<>();
+
+    /** The latest revision on which an inline scan gave up. Watchers at or below it count as old. */
+    private long expensiveRevision;
+
+    private long sweepRevision;
+    private boolean choseSweep;
+    private boolean choseLookup;
+
+    UnsyncedGroup(WatchHistory history, WatchLimits limits, long hashSeed) {
+        this.history = history;
+        this.limits = limits;
+        this.hashSeed = hashSeed;
+    }
+
+    void add(Watcher watcher) {
+        if (isDistant(watcher)) {
+            distant.add(watcher);
+        } else {
+            byRevision
+                    .computeIfAbsent(watcher.nextRevision(), _ -> new Watcher.Queue())
+                    .add(watcher);
+        }
+    }
+
+    void addChunked(Watcher watcher) {
+        watcher.stream.chunked.waiting.add(watcher);
+        scheduleChunked(watcher.stream);
+    }
+
+    /** Queues a stream for the {@link ChunkedSender}, unless it is queued already. */
+    void scheduleChunked(StreamState stream) {
+        if (!stream.chunked.scheduled) {
+            stream.chunked.scheduled = true;
+            chunkedStreams.add(stream);
+        }
+    }
+
+    @Nullable
+    StreamState pollChunked() {
+        StreamState stream = chunkedStreams.poll();
+        if (stream != null) {
+            stream.chunked.scheduled = false;
+        }
+        return stream;
+    }
+
+    boolean hasChunked() {
+        return !chunkedStreams.isEmpty();
+    }
+
+    boolean hasRecent() {
+        return !byRevision.isEmpty() && byRevision.ceilingKey(firstRecentRevision()) != null;
+    }
+
+    boolean hasOld() {
+        return !distant.isEmpty() || (!byRevision.isEmpty() && byRevision.lowerKey(firstRecentRevision()) != null);
+    }
+
+    /**
+     * Removes recent watchers and returns an inline scan for them, or null if there are none.
+     *
+     * @param eligible tests each removed watcher; it must move a watcher that it rejects elsewhere
+     */
+    @Nullable
+    HistoryScan<Watcher> chooseRecent(Predicate<Watcher> eligible) {
+        return newScan(byRevision.ceilingEntry(firstRecentRevision()), Long.MAX_VALUE, true, eligible);
+    }
+
+    /** Like {@link #chooseRecent}, but for old and distant watchers, whose pass runs on a history reader. */
+    @Nullable
+    CatchUpPass<Watcher> chooseOld(Predicate<Watcher> eligible) {
+        choseLookup = !choseLookup && !distant.isEmpty();
+        CatchUpPass<Watcher> pass = choseLookup ? newLookup(eligible) : newOldScan(eligible);
+        return pass == null && !distant.isEmpty() ? newLookup(eligible) : pass;
+    }
+
+    void onRecentScanned(HistoryScan<Watcher> scan) {
+        if (!scan.madeProgress()) {
+            expensiveRevision = scan.endRevision();
+        }
+    }
+
+    void onOldScanned(HistoryScan<?> scan) {
+        if (choseSweep) {
+            sweepRevision = scan.endRevision();
+        }
+    }
+
+    private boolean isDistant(Watcher watcher) {
+        long next = watcher.nextRevision();
+        return !watcher.isDense()
+                && history.publishedRevision() - next >= limits.catchUp().changes()
+                && next >= history.compactedRevision();
+    }
+
+    private long firstRecentRevision() {
+        long first = Math.max(history.recent().oldestRevision(), expensiveRevision + 1);
+        return Math.max(first, history.publishedRevision() - limits.catchUp().inlineRevisions() + 1);
+    }
+
+    private @Nullable KeyLookup<Watcher> newLookup(Predicate<Watcher> eligible) {
+        KeyLookup<Watcher> lookup = null;
+        for (int polled = 0; polled < limits.catchUp().watchers() && !distant.isEmpty(); polled++) {
+            Watcher watcher = Objects.requireNonNull(distant.poll());
+            if (!eligible.test(watcher)) {
+                continue;
+            }
+            if (isDistant(watcher)) {
+                lookup = lookup == null ? new KeyLookup<>(history, limits, hashSeed) : lookup;
+                join(lookup, watcher);
+            } else {
+                // Compaction has removed its revisions from the key index; a pinned view may still have them.
+                add(watcher);
+            }
+        }
+        return lookup;
+    }
+
+    private @Nullable HistoryScan<Watcher> newOldScan(Predicate<Watcher> eligible) {
+        long end = firstRecentRevision();
+        choseSweep = !choseSweep;
+        Map.Entry<Long, Watcher.Queue> first = choseSweep ? byRevision.ceilingEntry(sweepRevision) : nearest(end);
+        if (first == null || first.getKey() >= end) {
+            first = byRevision.firstEntry();
+        }
+        return newScan(first, end, false, eligible);
+    }
+
+    /** Returns the oldest watchers that one scan can bring up to the newest old watcher. */
+    private Map.@Nullable Entry<Long, Watcher.Queue> nearest(long endRevision) {
+        Long newest = byRevision.lowerKey(endRevision);
+        return newest == null
+                ? null
+                : byRevision.ceilingEntry(newest - limits.catchUp().changes() + 1);
+    }
+
+    /**
+     * Builds a scan for the watchers from {@code first} on that it can reach and that are below {@code endRevision}.
+     */
+    private @Nullable HistoryScan<Watcher> newScan(
+            Map.@Nullable Entry<Long, Watcher.Queue> first,
+            long endRevision,
+            boolean inline,
+            Predicate<Watcher> eligible) {
+        int maxWatchers = inline ? MAX_INLINE_WATCHERS : limits.catchUp().watchers();
+        Map.Entry<Long, Watcher.Queue> entry = first;
+        long end = endRevision;
+        HistoryScan<Watcher> scan = null;
+        int polled = 0;
+        while (entry != null && entry.getKey() < end && polled < maxWatchers) {
+            Watcher watcher = entry.getValue().poll();
+            if (watcher == null) {
+                byRevision.remove(entry.getKey());
+                entry = byRevision.higherEntry(entry.getKey());
+                continue;
+            }
+            polled++;
+            if (eligible.test(watcher)) {
+                if (scan == null) {
+                    scan = new HistoryScan<>(history, limits, hashSeed, watcher.nextRevision(), inline);
+                    end = Math.min(end, reachOf(watcher.nextRevision(), inline));
+                }
+                join(scan, watcher);
+            }
+        }
+        if (entry != null && entry.getValue().isEmpty()) {
+            byRevision.remove(entry.getKey());
+        }
+        return scan;
+    }
+
+    /** Returns the revision from which watchers no longer join a scan that starts at {@code fromRevision}. */
+    private long reachOf(long fromRevision, boolean inline) {
+        long reach = fromRevision
+                + (inline ? limits.turn().changes() : limits.catchUp().changes());
+        // A pinned view lacks previous values, so watchers that can be served from memory must not join a scan of one.
+        return history.mayLackPrevKv(fromRevision)
+                ? Math.min(reach, history.recent().oldestRevision())
+                : reach;
+    }
+
+    private static void join(CatchUpPass<Watcher> pass, Watcher watcher) {
+        pass.add(watcher, watcher.range(), watcher.nextRevision(), watcher.options);
+    }
+}

@@ -1,0 +1,43 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.watch;
+
+import dev.nightjar.core.watch.match.KeyRange;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Limits the memory of all watchers of a server, including their keys, which can be as large as a request. Thread-safe;
+ * concurrent shards may exceed the limit by one watcher each.
+ */
+final class WatcherMemory {
+    /** Half of a watcher's real overhead, so that watchers with short keys can fill half of the heap. */
+    private static final int WATCHER_BYTES = 96;
+
+    private final long limitBytes;
+    private final int watcherBytes;
+    private final AtomicLong usedBytes = new AtomicLong();
+
+    WatcherMemory(long limitBytes, int watcherBytes) {
+        this.limitBytes = limitBytes;
+        this.watcherBytes = watcherBytes;
+    }
+
+    /** Returns a limit of a quarter of the maximum heap size. */
+    static WatcherMemory ofHeap() {
+        return new WatcherMemory(Runtime.getRuntime().maxMemory() / 4, WATCHER_BYTES);
+    }
+
+    boolean hasCapacityFor(KeyRange range) {
+        return usedBytes.get() + watcherBytes + range.heldBytes() <= limitBytes;
+    }
+
+    void acquire(KeyRange range) {
+        usedBytes.addAndGet(watcherBytes + range.heldBytes());
+    }
+
+    void release(KeyRange range) {
+        usedBytes.addAndGet(-watcherBytes - range.heldBytes());
+    }
+}

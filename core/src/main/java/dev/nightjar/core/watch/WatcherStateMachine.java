@@ -1,0 +1,251 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.watch;
+
+import dev.nightjar.core.watch.history.WatchHistory;
+import dev.nightjar.core.watch.model.WatcherState;
+import java.lang.invoke.VarHandle;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Moves the watchers of one shard between the synced, unsynced and victim groups. Every state change goes through this
+ * class.
+ *
+ * <pre>
+ *   From       To         When                                                   Method
+ *   (new)      SYNCED     it starts above the cursor                             register
+ *   (new)      UNSYNCED   it starts at or below the cursor                       register
+ *   SYNCED     VICTIM     its stream is not writable                             toVictim
+ *   SYNCED     UNSYNCED   a revision was too large for the dispatch round        toUnsynced, toChunked
+ *   UNSYNCED   SYNCED     it has caught up with the cursor                       advance, prepareCatchUp
+ *   UNSYNCED   VICTIM     its stream is not writable                             toVictim, prepareCatchUp
+ *   VICTIM     UNSYNCED   its stream is writable again                           toUnsynced
+ *   any        CLOSED     the client cancels it                                  cancel
+ *   any        CLOSED     its next revision is compacted                         cancelCompacted
+ *   any        CLOSED     its stream is closed                                   release
+ * </pre>
+ *
+ * <p>Unlike in etcd, a victim holds no events. It only remembers its next revision and reads the shared history again,
+ * so a slow client costs constant memory.
+ */
+final class WatcherStateMachine {
+    private final SyncedGroup synced;
+    private final UnsyncedGroup unsynced;
+    private final VictimGroup victims;
+    private final ResponseWriter writer;
+    private final WatchHistory history;
+    private final ShardScheduler scheduler;
+    private final WatchObserver observer;
+    private final Consumer<StreamState> onUnblocked;
+    private int count;
+
+    /** Whether the apply thread needs to wake the shard. */
+    private volatile boolean active;
+
+    /**
+     * The unsynced and victim watchers, newest first. The list reuses the links that synced watchers use in the index.
+     */
+    private @Nullable Watcher firstLagging;
+
+    private @Nullable Watcher laggingIterator;
+
+    /** @param onUnblocked called when a stream no longer has {@linkplain Watcher#setBlocked blocked} watchers */
+    WatcherStateMachine(
+            SyncedGroup synced,
+            UnsyncedGroup unsynced,
+            VictimGroup victims,
+            ResponseWriter writer,
+            WatchHistory history,
+            ShardScheduler scheduler,
+            WatchObserver observer,
+            Consumer<StreamState> onUnblocked) {
+        this.synced = synced;
+        this.unsynced = unsynced;
+        this.victims = victims;
+        this.writer = writer;
+        this.history = history;
+        this.scheduler = scheduler;
+        this.observer = observer;
+        this.onUnblocked = onUnblocked;
+    }
+
+    /** Adds a new watcher. The shard must be {@linkplain #activate active}. */
+    void register(Watcher watcher) {
+        watcher.stream.add(watcher);
+        count++;
+        if (synced.canJoin(watcher)) {
+            toSynced(watcher);
+        } else {
+            toUnsynced(watcher);
+        }
+        scheduler.schedule();
+    }
+
+    private void toSynced(Watcher watcher) {
+        if (watcher.needsDeferredProgress() && !writer.tryWritePosition(watcher)) {
+            toVictim(watcher);
+            return;
+        }
+        watcher.onSynced();
+        unblock(watcher);
+        setState(watcher, WatcherState.SYNCED);
+        synced.add(watcher);
+    }
+
+    void toUnsynced(Watcher watcher) {
+        setState(watcher, WatcherState.UNSYNCED);
+        unsynced.add(watcher);
+        // The caller may run after the sync loop within the same step.
+        scheduler.schedule();
+    }
+
+    /** Queues a watcher whose next revision needs a chunked response. */
+    void toChunked(Watcher watcher) {
+        setState(watcher, WatcherState.UNSYNCED);
+        watcher.setBlocked(true);
+        unsynced.addChunked(watcher);
+        scheduler.schedule();
+    }
+
+    void toVictim(Watcher watcher) {
+        setState(watcher, WatcherState.VICTIM);
+        watcher.setBlocked(true);
+        victims.add(watcher);
+    }
+
+    /**
+     * Records that an unsynced watcher has received everything below a revision. It becomes synced or waits for another
+     * pass.
+     */
+    void advance(Watcher watcher, long nextRevision) {
+        watcher.advanceTo(nextRevision);
+        unblock(watcher);
+        if (synced.canJoin(watcher)) {
+            toSynced(watcher);
+        } else {
+            unsynced.add(watcher);
+        }
+    }
+
+    /** Queues an unsynced watcher for another pass from its current revision. */
+    void retry(Watcher watcher) {
+        unblock(watcher);
+        unsynced.add(watcher);
+    }
+
+    /**
+     * Returns whether a watcher taken from the unsynced group should join a pass. If not, moves it to its proper state.
+     */
+    boolean prepareCatchUp(Watcher watcher) {
+        if (watcher.state() != WatcherState.UNSYNCED) {
+            return false;
+        }
+        long next = watcher.nextRevision();
+        if (!watcher.stream.sink.isWritable()) {
+            toVictim(watcher);
+        } else if (synced.canJoin(watcher)) {
+            toSynced(watcher);
+        } else if ((watcher.options.previous() && history.mayLackPrevKv(next)) || history.isLost(next)) {
+            cancelCompacted(watcher, history.compactedRevision());
+        } else {
+            return true;
+        }
+        return false;
+    }
+
+    /** Removes a watcher from its open stream. */
+    void cancel(Watcher watcher) {
+        watcher.stream.remove(watcher);
+        unblock(watcher);
+        release(watcher);
+    }
+
+    /** Removes a watcher and sends its final response, which carries {@code compact_revision}. */
+    void cancelCompacted(Watcher watcher, long compactedRevision) {
+        cancel(watcher);
+        watcher.stream.addCompactedId(watcher.id);
+        writer.writeCompacted(watcher, compactedRevision);
+    }
+
+    /** Releases what a watcher holds in the shard. A queue that contains it skips it later. */
+    void release(Watcher watcher) {
+        watcher.stream.releaseQuota(watcher);
+        setState(watcher, WatcherState.CLOSED);
+        count--;
+        deactivateIfEmpty();
+    }
+
+    private void unblock(Watcher watcher) {
+        if (watcher.setBlocked(false) && watcher.stream.blockedWatchers == 0) {
+            onUnblocked.accept(watcher.stream);
+        }
+    }
+
+    private void setState(Watcher watcher, WatcherState to) {
+        WatcherState from = watcher.recordedState();
+        if (from == WatcherState.SYNCED) {
+            synced.remove(watcher);
+        }
+        if (isLagging(to) && !isLagging(from)) {
+            watcher.stream.laggingWatchers++;
+            firstLagging = Watcher.push(firstLagging, watcher);
+        } else if (isLagging(from) && !isLagging(to)) {
+            watcher.stream.laggingWatchers--;
+            if (laggingIterator == watcher) {
+                laggingIterator = watcher.next();
+            }
+            firstLagging = Watcher.unlink(firstLagging, watcher);
+        }
+        observer.watcherMoved(from, to);
+        watcher.setState(to);
+    }
+
+    private static boolean isLagging(WatcherState state) {
+        return state == WatcherState.UNSYNCED || state == WatcherState.VICTIM;
+    }
+
+    /** Makes the apply thread wake the shard from now on, and returns whether it was inactive. */
+    boolean activate() {
+        if (active) {
+            return false;
+        }
+        active = true;
+        // Pairs with the fence in WatchShard.onPublish().
+        VarHandle.fullFence();
+        return true;
+    }
+
+    void deactivateIfEmpty() {
+        if (count == 0) {
+            active = false;
+        }
+    }
+
+    /** Thread-safe. */
+    boolean isActive() {
+        return active;
+    }
+
+    boolean hasLagging() {
+        return firstLagging != null;
+    }
+
+    /**
+     * Restarts the one iteration over lagging watchers. It may span tasks, and omits watchers that start lagging later.
+     */
+    void rewindLagging() {
+        laggingIterator = firstLagging;
+    }
+
+    @Nullable
+    Watcher nextLagging() {
+        Watcher watcher = laggingIterator;
+        if (watcher != null) {
+            laggingIterator = watcher.next();
+        }
+        return watcher;
+    }
+}

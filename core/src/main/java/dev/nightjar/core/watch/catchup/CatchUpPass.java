@@ -1,0 +1,141 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.watch.catchup;
+
+import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.mvcc.Change.RetainedChanges;
+import dev.nightjar.core.watch.history.EventHistory;
+import dev.nightjar.core.watch.history.WatchHistory;
+import dev.nightjar.core.watch.match.KeyRange;
+import dev.nightjar.core.watch.match.MatchCollector;
+import dev.nightjar.core.watch.match.RangeIndex;
+import dev.nightjar.core.watch.match.WatchedRange;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatchOptions;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One bounded read of history, shared by a group of unsynced watchers.
+ *
+ * @param <W> the caller's handle for a watcher; opaque to the pass
+ */
+public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
+    /** A watcher's range and next revision at the time it joined the pass. */
+    public static final class Entry<W> extends WatchedRange.Member<Entry<W>> {
+        private final W watcher;
+        final long nextRevision;
+
+        private Entry(W watcher, KeyRange range, long nextRevision) {
+            super(range);
+            this.watcher = watcher;
+            this.nextRevision = nextRevision;
+        }
+
+        public W watcher() {
+            return watcher;
+        }
+    }
+
+    final WatchHistory history;
+    final MatchCollector<Entry<W>> collector;
+
+    private final List<Entry<W>> entries = new ArrayList<>();
+    private final RetainedChanges retained = new RetainedChanges();
+    private final long hashSeed;
+    private final int maxChanges;
+    private final long maxBytes;
+    private long minPrevKvRevision = Long.MAX_VALUE;
+    private int changes;
+    private long bytes;
+    private @Nullable Throwable failure;
+
+    CatchUpPass(WatchHistory history, WatchLimits limits, long hashSeed, int maxChanges) {
+        this.history = history;
+        this.hashSeed = hashSeed;
+        this.maxChanges = maxChanges;
+        maxBytes = limits.catchUp().bytes();
+        collector = new MatchCollector<>(limits.revision());
+    }
+
+    /** Adds a watcher before the pass runs. */
+    public final void add(W watcher, KeyRange range, long nextRevision, WatchOptions options) {
+        entries.add(new Entry<>(watcher, range, nextRevision));
+        if (options.previous()) {
+            minPrevKvRevision = Math.min(minPrevKvRevision, nextRevision);
+        }
+    }
+
+    /** Reads history into the matches of the entries' ranges. Does not throw; see {@link #failure}. */
+    public final void run() {
+        try {
+            RangeIndex<Entry<W>> index = new RangeIndex<>(hashSeed);
+            for (Entry<W> entry : entries) {
+                index.add(entry);
+                long min = entry.range().minRevision();
+                entry.range().setMinRevision(min == 0 ? entry.nextRevision : Math.min(min, entry.nextRevision));
+            }
+            read(index, history.publishedRevision());
+        } catch (RuntimeException | Error e) {
+            failure = e;
+        }
+    }
+
+    abstract void read(RangeIndex<Entry<W>> index, long publishedRevision);
+
+    /** Returns the first revision that was not read completely for an entry. */
+    public abstract long endRevision(Entry<W> entry);
+
+    /** Returns whether the pass gave up on an entry, which needs a {@link HistoryScan} instead. */
+    public boolean needsScan(Entry<W> entry) {
+        return false;
+    }
+
+    public final List<Entry<W>> entries() {
+        return entries;
+    }
+
+    /** Returns the number of changes read, matching or not. */
+    public final int changes() {
+        return changes;
+    }
+
+    public final @Nullable Throwable failure() {
+        return failure;
+    }
+
+    /** Releases the files of the matched changes, after they have been delivered. */
+    public final void release() {
+        retained.close();
+    }
+
+    /** Returns the lowest revision for which previous values are needed, or {@link Long#MAX_VALUE}. */
+    final long minPrevKvRevision() {
+        return minPrevKvRevision;
+    }
+
+    /** Returns whether the pass must end before the next revision. */
+    final boolean isFull() {
+        return changes >= maxChanges || bytes >= maxBytes || collector.isStepFull();
+    }
+
+    /** Counts a change. A matched one is retained, and a small previous value is prefetched to spare the event loop. */
+    final void account(Change change, boolean matched) {
+        changes++;
+        if (!matched) {
+            return;
+        }
+        retained.add(change);
+        bytes += change.keyValueBytes();
+        if (minPrevKvRevision != Long.MAX_VALUE) {
+            int length = history.store().previousLength(change);
+            if (length >= 0 && length <= EventHistory.previousAllowance(change)) {
+                var _ = EventHistory.readPrevious(change, history.store());
+            }
+            bytes += Math.max(0, length);
+        }
+    }
+}

@@ -1,0 +1,234 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.watch.catchup;
+
+import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.mvcc.RevisionChanges;
+import dev.nightjar.core.watch.history.WatchHistory;
+import dev.nightjar.core.watch.match.KeyRange;
+import dev.nightjar.core.watch.model.EventBatch;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatchOptions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A response that is too large to hold in memory and is read from the store one chunk at a time.
+ *
+ * <p>The changes are read twice from one snapshot. The first pass computes what precedes the events on the wire: the
+ * header revision and the message length. The second produces the chunks. A response that is a single message covers
+ * one revision; a fragmented response also includes the following revisions, up to a limit.
+ */
+public final class ChunkedResponse {
+    /** No further revision is added beyond this size, because clients reassemble all fragments in memory. */
+    private static final long TARGET_BYTES = 16 << 20;
+
+    /** Same as etcd's limit of revisions per response. */
+    private static final int MAX_REVISIONS = 1000;
+
+    private enum Phase {
+        MEASURING,
+        READING,
+        COMPLETE,
+        /** The first revision was compacted before the snapshot was opened. */
+        COMPACTED
+    }
+
+    private final WatchHistory history;
+    private final WatchLimits.Revision limits;
+    private final KeyRange range;
+    private final WatchOptions options;
+    private final long firstRevision;
+    private final long maxRevision;
+    private final long noPrevKvRevision;
+    private final @Nullable Consumer<EventBatch> meter;
+    private final List<Change> events = new ArrayList<>();
+    private final List<byte @Nullable []> prevKvs = new ArrayList<>();
+
+    private Phase phase = Phase.MEASURING;
+    private @Nullable RevisionChanges reader;
+    private long lastRevision;
+    private long measuredBytes;
+    private long producedBytes;
+    private long bufferedBytes;
+    private @Nullable Change lookahead;
+    private @Nullable EventBatch chunk;
+    private boolean started;
+    private @Nullable Throwable failure;
+
+    /**
+     * @param noPrevKvRevision a revision whose events get no previous value, or 0
+     * @param meter receives all events during the first pass, for a sink with its own encoding
+     */
+    public ChunkedResponse(
+            WatchHistory history,
+            WatchLimits.Revision limits,
+            KeyRange range,
+            WatchOptions options,
+            long firstRevision,
+            long noPrevKvRevision,
+            @Nullable Consumer<EventBatch> meter) {
+        this.history = history;
+        this.limits = limits;
+        this.range = range;
+        this.options = options;
+        this.firstRevision = firstRevision;
+        this.noPrevKvRevision = noPrevKvRevision;
+        this.meter = meter;
+        lastRevision = firstRevision;
+        maxRevision = options.fragment()
+                ? Math.min(history.publishedRevision(), firstRevision + MAX_REVISIONS - 1)
+                : firstRevision;
+    }
+
+    /** Returns, once measured, the revision of the last event, or the first revision if there are no events. */
+    public long lastRevision() {
+        return lastRevision;
+    }
+
+    /** Returns the encoded size of all events, or 0 for a fragmented response. */
+    public long eventBytes() {
+        return options.fragment() ? 0 : measuredBytes;
+    }
+
+    /** Returns whether a chunk has been taken. */
+    public boolean isStarted() {
+        return started;
+    }
+
+    /** Returns whether all chunks have been read and taken. */
+    public boolean isFinished() {
+        return phase == Phase.COMPLETE && chunk == null;
+    }
+
+    public boolean isCompacted() {
+        return phase == Phase.COMPACTED;
+    }
+
+    public @Nullable Throwable failure() {
+        return failure;
+    }
+
+    public boolean hasChunk() {
+        return chunk != null;
+    }
+
+    public EventBatch takeChunk() {
+        EventBatch taken = Objects.requireNonNull(chunk);
+        chunk = null;
+        started = true;
+        return taken;
+    }
+
+    /** Releases the snapshot. Must not run concurrently with {@link #read}. */
+    public void close() {
+        if (reader != null) {
+            reader.close();
+        }
+    }
+
+    /** Reads a bounded number of changes, which may produce a chunk. Does not throw; see {@link #failure}. */
+    public void read() {
+        try {
+            if (reader == null) {
+                reader = history.open(firstRevision, maxRevision);
+            }
+            if (reader == null) {
+                phase = Phase.COMPACTED;
+            } else if (phase == Phase.MEASURING) {
+                measure(reader);
+            } else {
+                fillChunk(reader);
+            }
+        } catch (RuntimeException | Error e) {
+            failure = e;
+        }
+    }
+
+    private void measure(RevisionChanges changes) {
+        for (int i = 0; i < limits.stepChanges() && bufferedBytes < limits.chunkBytes(); i++) {
+            Change change = changes.next();
+            if (change == null
+                    || (change.revision() > lastRevision && (measuredBytes == 0 || measuredBytes >= TARGET_BYTES))) {
+                phase = measuredBytes == 0 ? Phase.COMPLETE : Phase.READING;
+                changes.restart();
+                break;
+            }
+            if (matches(change)) {
+                lastRevision = change.revision();
+                measuredBytes += sizeOf(change, changes);
+                if (meter != null) {
+                    buffer(change, changes);
+                }
+            }
+        }
+        if (meter != null && !events.isEmpty()) {
+            meter.accept(drainBuffer());
+        }
+    }
+
+    private void fillChunk(RevisionChanges changes) {
+        for (int i = 0; i < limits.stepChanges(); i++) {
+            Change change = lookahead == null ? changes.next() : lookahead;
+            lookahead = null;
+            if (change == null || change.revision() > lastRevision) {
+                phase = Phase.COMPLETE;
+                finishChunk();
+                if (!options.fragment() && producedBytes != measuredBytes) {
+                    // Compaction removed a previous value between the passes, so the announced length is wrong.
+                    throw new IllegalStateException("revision " + lastRevision + " is being compacted");
+                }
+                return;
+            }
+            if (matches(change)) {
+                if (bufferedBytes > 0 && bufferedBytes + sizeOf(change, changes) > limits.chunkBytes()) {
+                    lookahead = change;
+                    finishChunk();
+                    return;
+                }
+                buffer(change, changes);
+            }
+        }
+    }
+
+    private void buffer(Change change, RevisionChanges changes) {
+        byte[] prevKv = needsPrevKv(change) ? changes.previous(change) : null;
+        change.load();
+        events.add(change);
+        prevKvs.add(prevKv);
+        bufferedBytes +=
+                EventBatch.eventBytes(change.delete(), change.keyValueBytes(), prevKv == null ? -1 : prevKv.length);
+    }
+
+    private void finishChunk() {
+        producedBytes += bufferedBytes;
+        chunk = drainBuffer();
+    }
+
+    private EventBatch drainBuffer() {
+        byte @Nullable [] @Nullable [] previous = options.previous() ? prevKvs.toArray(new byte[0][]) : null;
+        EventBatch batch = new EventBatch(events.toArray(new Change[0]), previous, 0, events.size());
+        events.clear();
+        prevKvs.clear();
+        bufferedBytes = 0;
+        return batch;
+    }
+
+    private long sizeOf(Change change, RevisionChanges changes) {
+        return EventBatch.eventBytes(
+                change.delete(), change.keyValueBytes(), needsPrevKv(change) ? changes.previousLength(change) : -1);
+    }
+
+    private boolean needsPrevKv(Change change) {
+        return options.previous() && change.revision() != noPrevKvRevision;
+    }
+
+    private boolean matches(Change change) {
+        return options.accepts(change) && range.contains(change.key());
+    }
+}

@@ -1,0 +1,183 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.watch.match;
+
+import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.mvcc.ChangeSource;
+import dev.nightjar.core.watch.history.EventHistory;
+import dev.nightjar.core.watch.model.EventBatch;
+import dev.nightjar.core.watch.model.WatchOptions;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The changes found for one range in one dispatch round or catch-up pass, and the event batches built from them. */
+public final class Matches {
+    /** Bounds the memory of batches cached for other watchers of the range. */
+    static final int MAX_SHARED_BATCHES = 16;
+
+    private static final int INITIAL_CAPACITY = 4;
+
+    private record SharedBatch(
+            int from, WatchOptions options, @Nullable EventBatch batch) {}
+
+    /**
+     * The settings for building batches.
+     *
+     * @param store supplies previous values
+     * @param responseBytes a batch ends with the revision that reaches this size
+     * @param revisionBytes a revision above this size needs a chunked response
+     */
+    public record BatchConfig(ChangeSource store, long responseBytes, long revisionBytes) {}
+
+    private Change[] changes = new Change[INITIAL_CAPACITY];
+    private int size;
+    private long revision;
+    private long revisionBytes;
+    private long cutoffRevision;
+    private boolean oversized;
+    private @Nullable List<SharedBatch> shared;
+
+    void add(Change change) {
+        if (size == changes.length) {
+            changes = Arrays.copyOf(changes, size * 2);
+        }
+        changes[size++] = change;
+        if (change.revision() != revision) {
+            revision = change.revision();
+            revisionBytes = 0;
+        }
+        revisionBytes += change.chargedBytes();
+    }
+
+    /** Returns the bytes charged for the newest revision. */
+    long revisionBytes() {
+        return revisionBytes;
+    }
+
+    /** Discards the newest revision and returns the bytes released. No more changes may be added. */
+    long cutOff(boolean oversized) {
+        truncate(revision);
+        cutoffRevision = revision;
+        this.oversized = oversized;
+        return revisionBytes;
+    }
+
+    /** Returns the first revision whose changes were discarded to save memory, or 0 if the matches are complete. */
+    public long cutoffRevision() {
+        return cutoffRevision;
+    }
+
+    /** Returns whether the {@link #cutoffRevision} needs a chunked response. */
+    public boolean isOversized() {
+        return oversized;
+    }
+
+    void truncate(long endRevision) {
+        int newSize = indexOf(endRevision);
+        Arrays.fill(changes, newSize, size, null);
+        size = newSize;
+        if (cutoffRevision >= endRevision) {
+            cutoffRevision = 0;
+            oversized = false;
+        }
+    }
+
+    public boolean isEmpty() {
+        return size == 0 && cutoffRevision == 0;
+    }
+
+    public long revision(int index) {
+        return changes[index].revision();
+    }
+
+    /** Returns the index of the first change at or above a revision that passes the filters, or -1. */
+    public int firstAccepted(long fromRevision, WatchOptions options) {
+        for (int index = indexOf(fromRevision); index < size; index++) {
+            if (options.accepts(changes[index])) {
+                return index;
+            }
+        }
+        return -1;
+    }
+
+    /**
+     * Returns the whole revisions from an index on that fit into one response, or null if the first of them needs a
+     * chunked response.
+     *
+     * @param from a result of {@link #firstAccepted}
+     * @param noPrevKvRevision a revision whose events get no previous value, or 0
+     */
+    public @Nullable EventBatch batch(int from, WatchOptions options, long noPrevKvRevision, BatchConfig config) {
+        if (noPrevKvRevision != 0) {
+            return build(from, options, noPrevKvRevision, config);
+        }
+        if (shared == null) {
+            shared = new ArrayList<>(1);
+        }
+        for (SharedBatch cached : shared) {
+            if (cached.from() == from && cached.options().producesSameEvents(options)) {
+                return cached.batch();
+            }
+        }
+        EventBatch batch = build(from, options, 0, config);
+        if (shared.size() < MAX_SHARED_BATCHES) {
+            shared.add(new SharedBatch(from, options, batch));
+        }
+        return batch;
+    }
+
+    private @Nullable EventBatch build(int from, WatchOptions options, long noPrevKvRevision, BatchConfig config) {
+        Change[] events = new Change[size - from];
+        byte @Nullable [] @Nullable [] previous = options.previous() ? new byte[size - from][] : null;
+        int count = 0;
+        long bytes = 0;
+        int countBeforeRevision = 0;
+        long bytesBeforeRevision = 0;
+        for (int i = from; i < size; i++) {
+            Change change = changes[i];
+            if (i > from && change.revision() != changes[i - 1].revision()) {
+                if (bytes >= config.responseBytes()) {
+                    break;
+                }
+                countBeforeRevision = count;
+                bytesBeforeRevision = bytes;
+            }
+            if (!options.accepts(change)) {
+                continue;
+            }
+            if (previous != null && change.revision() != noPrevKvRevision) {
+                byte[] prevKv = EventHistory.readPrevious(change, config.store());
+                previous[count] = prevKv;
+                bytes += prevKv == null ? 0 : prevKv.length;
+            }
+            events[count++] = change;
+            bytes += change.keyValueBytes();
+            if (bytes - bytesBeforeRevision > config.revisionBytes()) {
+                return countBeforeRevision == 0 ? null : new EventBatch(events, previous, 0, countBeforeRevision);
+            }
+        }
+        return new EventBatch(events, previous, 0, count);
+    }
+
+    /** Returns the index of the first change at or above a revision, or the size. */
+    private int indexOf(long revision) {
+        if (size == 0 || changes[0].revision() >= revision) {
+            return 0;
+        }
+        int low = 1;
+        int high = size;
+        while (low < high) {
+            int middle = (low + high) >>> 1;
+            if (changes[middle].revision() < revision) {
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
+        }
+        return low;
+    }
+}

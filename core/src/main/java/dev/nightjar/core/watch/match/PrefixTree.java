@@ -1,0 +1,278 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.watch.match;
+
+import java.util.Arrays;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A path-compressed radix tree of watched prefixes. One descent along a key visits every prefix of it.
+ *
+ * <p>A child is either an inner node or, to save a node, the range itself. An inner node stands for the first
+ * {@code depth} bytes of its {@code path}. It holds the range with exactly that prefix, if any, and its children
+ * ordered by their next byte:
+ *
+ * <pre>
+ *   watched: "pods/a", "pods/b", "pods/", "nodes/x"
+ *
+ *   (root) ── n ── "nodes/x"
+ *      └───── p ── (node "pods/" with its range) ── a ── "pods/a"
+ *                               └────────────────── b ── "pods/b"
+ * </pre>
+ *
+ * <p>Every node except the root holds at least two items, counting its range and its children.
+ */
+final class PrefixTree<M extends WatchedRange.Member<M>> {
+    private static final int MAX_EXCESS_BYTES = 64;
+
+    private final Node<M> root = new Node<>(new byte[0], 0);
+
+    /** Adds a range unless an equal one exists, and returns the one that is in the tree. */
+    WatchedRange<M> insert(WatchedRange<M> range) {
+        Node<M> node = root;
+        while (range.key.length > node.depth) {
+            int index = node.find(range.key[node.depth]);
+            if (index < 0) {
+                node.insertElement(index, range.key[node.depth], range);
+                return range;
+            }
+            Object element = node.element(index);
+            byte[] path = pathOf(element);
+            int depth = depthOf(element);
+            int common = common(range.key, path, node.depth, Math.min(depth, range.key.length));
+            if (common == depth && element instanceof Node<?>) {
+                node = asNode(element);
+                continue;
+            }
+            if (common == depth && common == range.key.length) {
+                return asRange(element);
+            }
+            Node<M> split = new Node<>(shared(path, common), common);
+            split.attach(element, path, depth);
+            node.replaceElement(index, split);
+            split.attach(range, range.key, range.key.length);
+            return range;
+        }
+        if (node.range == null) {
+            node.range = range;
+        }
+        return node.range;
+    }
+
+    /** Visits the ranges that contain the key. */
+    void match(byte[] key, Consumer<WatchedRange<M>> visitor) {
+        Node<M> node = root;
+        while (key.length > node.depth) {
+            int index = node.find(key[node.depth]);
+            if (index < 0) {
+                return;
+            }
+            Object element = node.element(index);
+            if (element instanceof WatchedRange<?>) {
+                WatchedRange<M> range = asRange(element);
+                if (range.contains(key)) {
+                    visitor.accept(range);
+                }
+                return;
+            }
+            Node<M> next = asNode(element);
+            if (key.length < next.depth
+                    || !Arrays.equals(key, node.depth, next.depth, next.path, node.depth, next.depth)) {
+                return;
+            }
+            if (next.range != null) {
+                visitor.accept(next.range);
+            }
+            node = next;
+        }
+    }
+
+    void remove(WatchedRange<M> range) {
+        Node<M> parent = root;
+        Node<M> node = root;
+        while (range.key.length > node.depth) {
+            int index = node.find(range.key[node.depth]);
+            if (index < 0) {
+                throw new IllegalStateException("range is not in the tree");
+            }
+            Object element = node.element(index);
+            if (element == range) {
+                node.removeElement(index);
+                collapse(parent, node);
+                return;
+            }
+            if (!(element instanceof Node<?>)) {
+                throw new IllegalStateException("range is not in the tree");
+            }
+            parent = node;
+            node = asNode(element);
+        }
+        if (node.range != range) {
+            throw new IllegalStateException("range is not in the tree");
+        }
+        node.range = null;
+        collapse(parent, node);
+    }
+
+    boolean isEmpty() {
+        return root.elementCount() == 0;
+    }
+
+    /** Replaces a node that has only one item left by that item. */
+    private void collapse(Node<M> parent, Node<M> node) {
+        if (node == root) {
+            return;
+        }
+        Object last = node.onlyElement();
+        if (last != null) {
+            parent.replaceElement(parent.find(node.path[parent.depth]), last);
+        }
+    }
+
+    private static int common(byte[] a, byte[] b, int from, int to) {
+        int mismatch = Arrays.mismatch(a, from, to, b, from, to);
+        return mismatch < 0 ? to : from + mismatch;
+    }
+
+    /**
+     * Returns the array for a node's path: shared with the key, unless that could retain much of a long key after its
+     * removal.
+     */
+    private static byte[] shared(byte[] path, int depth) {
+        return path.length > 2 * depth + MAX_EXCESS_BYTES ? Arrays.copyOf(path, depth) : path;
+    }
+
+    private static byte[] pathOf(Object element) {
+        return element instanceof Node<?> node ? node.path : ((WatchedRange<?>) element).key;
+    }
+
+    private static int depthOf(Object element) {
+        return element instanceof Node<?> node ? node.depth : ((WatchedRange<?>) element).key.length;
+    }
+
+    @SuppressWarnings("unchecked")
+    private Node<M> asNode(Object element) {
+        return (Node<M>) element;
+    }
+
+    @SuppressWarnings("unchecked")
+    private WatchedRange<M> asRange(Object element) {
+        return (WatchedRange<M>) element;
+    }
+
+    /** Returns the number of inner nodes. Visible for testing. */
+    int nodeCount() {
+        return root.countNodes();
+    }
+
+    /** An inner node. Its arrays have no spare capacity, because there are many nodes and few updates. */
+    private static final class Node<M extends WatchedRange.Member<M>> {
+
+        private static final byte[] NO_LABELS = {};
+        private static final Object[] NO_ELEMENTS = {};
+
+        /** Usually the key array of a range below this node; only the first {@link #depth} bytes are significant. */
+        final byte[] path;
+
+        final int depth;
+
+        /** The range whose prefix is exactly this node's path. */
+        @Nullable
+        WatchedRange<M> range;
+
+        private byte[] labels = NO_LABELS;
+        private Object[] elements = NO_ELEMENTS;
+
+        Node(byte[] path, int depth) {
+            this.path = path;
+            this.depth = depth;
+        }
+
+        /** Returns the index of the child with this next byte, or {@code -insertionPoint - 1}. */
+        int find(byte label) {
+            int low = 0;
+            int high = labels.length - 1;
+            while (low <= high) {
+                int middle = (low + high) >>> 1;
+                int order = Byte.compareUnsigned(labels[middle], label);
+                if (order == 0) {
+                    return middle;
+                }
+                if (order < 0) {
+                    low = middle + 1;
+                } else {
+                    high = middle - 1;
+                }
+            }
+            return -low - 1;
+        }
+
+        Object element(int index) {
+            return elements[index];
+        }
+
+        int elementCount() {
+            return elements.length;
+        }
+
+        void insertElement(int searchResult, byte label, Object element) {
+            int at = -searchResult - 1;
+            byte[] newLabels = new byte[labels.length + 1];
+            Object[] newElements = new Object[elements.length + 1];
+            System.arraycopy(labels, 0, newLabels, 0, at);
+            System.arraycopy(elements, 0, newElements, 0, at);
+            newLabels[at] = label;
+            newElements[at] = element;
+            System.arraycopy(labels, at, newLabels, at + 1, labels.length - at);
+            System.arraycopy(elements, at, newElements, at + 1, elements.length - at);
+            labels = newLabels;
+            elements = newElements;
+        }
+
+        void replaceElement(int index, Object element) {
+            elements[index] = element;
+        }
+
+        void removeElement(int index) {
+            byte[] newLabels = Arrays.copyOf(labels, labels.length - 1);
+            Object[] newElements = Arrays.copyOf(elements, elements.length - 1);
+            System.arraycopy(labels, index + 1, newLabels, index, newLabels.length - index);
+            System.arraycopy(elements, index + 1, newElements, index, newElements.length - index);
+            labels = newLabels;
+            elements = newElements;
+        }
+
+        /** Adds a node or range as a child, or as this node's own range if the depths are equal. */
+        @SuppressWarnings("unchecked")
+        void attach(Object element, byte[] elementPath, int elementDepth) {
+            if (elementDepth > depth) {
+                byte label = elementPath[depth];
+                insertElement(find(label), label, element);
+            } else {
+                range = (WatchedRange<M>) element;
+            }
+        }
+
+        /** Returns the node's only item, or null if it has several. */
+        @Nullable
+        Object onlyElement() {
+            if (range != null) {
+                return elements.length == 0 ? range : null;
+            }
+            return elements.length == 1 ? elements[0] : null;
+        }
+
+        int countNodes() {
+            int count = 1;
+            for (Object element : elements) {
+                if (element instanceof Node<?> node) {
+                    count += node.countNodes();
+                }
+            }
+            return count;
+        }
+    }
+}

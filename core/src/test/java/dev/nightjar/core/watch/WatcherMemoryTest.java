@@ -1,0 +1,28 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.watch;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.core.watch.match.KeyRange;
+import java.util.Objects;
+import org.junit.jupiter.api.Test;
+
+class WatcherMemoryTest {
+    @Test
+    void watchers_with_tiny_keys_exhaust_the_budget_before_the_heap() {
+        WatcherMemory budget = WatcherMemory.ofHeap();
+        KeyRange key = Objects.requireNonNull(KeyRange.of(new byte[] {'k'}, new byte[0]));
+        long watchersThatFillTheHeap = Runtime.getRuntime().maxMemory() / 260;
+        long admitted = 0;
+        while (admitted < watchersThatFillTheHeap && budget.hasCapacityFor(key)) {
+            budget.acquire(key);
+            admitted++;
+        }
+        assertThat(admitted).isLessThan(watchersThatFillTheHeap);
+        budget.release(key);
+        assertThat(budget.hasCapacityFor(key)).isTrue();
+    }
+}
