@@ -166,7 +166,7 @@ final class EventNotifier {
      */
     boolean drain(StreamState stream) {
         if (phase != Phase.QUEUING && !stream.pending.isEmpty()) {
-            writeStream(stream, limits.turn().responses());
+            writeStream(stream, limits.dispatch().responses());
         }
         return phase != Phase.QUEUING && stream.pending.isEmpty();
     }
@@ -240,8 +240,8 @@ final class EventNotifier {
     private boolean visit(Change change) {
         boolean startsRevision = change.revision() != visitedRevision;
         if (startsRevision
-                && (visitedChanges >= limits.turn().changes()
-                        || visitedBytes >= limits.turn().bytes())) {
+                && (visitedChanges >= limits.dispatch().changes()
+                        || visitedBytes >= limits.dispatch().bytes())) {
             return false;
         }
         if (visitedChanges >= alreadyMatched && collector.isStepFull()) {
@@ -296,7 +296,7 @@ final class EventNotifier {
     }
 
     private void queueWatchers() {
-        for (int budget = WATCHERS_PER_CHANGE * limits.turn().changes(); budget > 0; budget--) {
+        for (int budget = WATCHERS_PER_CHANGE * limits.dispatch().changes(); budget > 0; budget--) {
             Watcher watcher = nextMatchedWatcher();
             if (watcher == null) {
                 synced.setCursor(Math.max(synced.cursor(), synced.matchedRevision()));
@@ -329,7 +329,7 @@ final class EventNotifier {
      * Writes responses until the round is complete or the step's budget is used up; returns true in the second case.
      */
     private boolean writeStreams() {
-        int budget = limits.turn().responses();
+        int budget = limits.dispatch().responses();
         long start = scheduler.nanoTime();
         boolean exhausted = false;
         while (!exhausted && !pendingStreams.isEmpty()) {

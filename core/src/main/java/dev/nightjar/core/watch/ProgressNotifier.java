@@ -91,7 +91,7 @@ final class ProgressNotifier {
         this.scheduler = scheduler;
         this.random = random;
         intervalNanos = limits.progressInterval().toNanos();
-        maxResponses = limits.turn().responses();
+        maxResponses = limits.dispatch().responses();
     }
 
     /** Returns the state for a stream that is being opened, and starts the timer. */

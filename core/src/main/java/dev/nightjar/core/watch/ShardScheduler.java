@@ -33,7 +33,7 @@ final class ShardScheduler {
     /** Queues a step unless one is queued already. Thread-safe. */
     void schedule() {
         if (scheduled.compareAndSet(false, true)) {
-            environment.loop().execute(task);
+            environment.eventLoop().execute(task);
         }
     }
 
@@ -51,7 +51,7 @@ final class ShardScheduler {
             long start = nanoTime();
             read.run();
             long elapsedNanos = nanoTime() - start;
-            environment.loop().execute(() -> {
+            environment.eventLoop().execute(() -> {
                 if (!stopped) {
                     onDone.accept(elapsedNanos);
                     flush.run();

@@ -65,7 +65,7 @@ final class SyncWatchersLoop {
         this.history = history;
         this.scheduler = scheduler;
         this.observer = observer;
-        maxResponses = limits.turn().responses();
+        maxResponses = limits.dispatch().responses();
         eligible = watchers::prepareCatchUp;
         throttle = new Throttle(1, limits.maxThrottleDelay());
         throttleWakeup = scheduler.newWakeup();

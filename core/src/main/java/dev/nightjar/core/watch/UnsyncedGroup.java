@@ -221,7 +221,7 @@ final class UnsyncedGroup {
     /** Returns the revision from which watchers no longer join a scan that starts at {@code fromRevision}. */
     private long reachOf(long fromRevision, boolean inline) {
         long reach = fromRevision
-                + (inline ? limits.turn().changes() : limits.catchUp().changes());
+                + (inline ? limits.dispatch().changes() : limits.catchUp().changes());
         // A pinned view lacks previous values, so watchers that can be served from memory must not join a scan of one.
         return history.mayLackPrevKv(fromRevision)
                 ? Math.min(reach, history.recent().oldestRevision())

@@ -72,7 +72,7 @@ public final class WatchShard {
         syncVictims = new SyncVictimsLoop(victims, watchers, chunkedSender, history, observer);
         progress = new ProgressNotifier(
                 synced, watchers, streams, notifier, writer, scheduler, limits, environment.random());
-        stats = new StatsCollector(synced, watchers, streams, environment.loop());
+        stats = new StatsCollector(synced, watchers, streams, environment.eventLoop());
     }
 
     /**

@@ -30,14 +30,14 @@ final class WatcherMemory {
     }
 
     boolean hasCapacityFor(KeyRange range) {
-        return usedBytes.get() + watcherBytes + range.heldBytes() <= limitBytes;
+        return usedBytes.get() + watcherBytes + range.retainedBytes() <= limitBytes;
     }
 
     void acquire(KeyRange range) {
-        usedBytes.addAndGet(watcherBytes + range.heldBytes());
+        usedBytes.addAndGet(watcherBytes + range.retainedBytes());
     }
 
     void release(KeyRange range) {
-        usedBytes.addAndGet(-watcherBytes - range.heldBytes());
+        usedBytes.addAndGet(-watcherBytes - range.retainedBytes());
     }
 }

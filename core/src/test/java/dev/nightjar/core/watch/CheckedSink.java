@@ -18,53 +18,53 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A sink that holds every response against the promises of the API: for each watch those of {@link CheckedWatch}, for
- * the stream that responses come whole, only while there is room, and never for a watch that has ended.
+ * A sink that checks every response against the API's guarantees: those of {@link CheckedWatch} per watch, and per
+ * stream that responses are contiguous, respect backpressure, and never follow the end of a watch.
  */
 class CheckedSink implements WatchSink {
     private final MemoryStore store;
     private final Map<Long, CheckedWatch> watches = new HashMap<>();
     private final Set<Long> ended = new HashSet<>();
     private final ArrayDeque<CheckedWatch> creating = new ArrayDeque<>();
-    private int room = Transcript.UNLIMITED;
-    private boolean owesWritable;
+    private int capacity = Transcript.UNLIMITED;
+    private boolean mustSignalWritable;
     private @Nullable CheckedWatch inFragments;
-    private @Nullable CheckedWatch inLong;
-    private long longHeader;
-    private long longBytes;
-    private long longRevision;
+    private @Nullable CheckedWatch chunkedWatch;
+    private long chunkedHeader;
+    private long chunkedBytes;
+    private long chunkedRevision;
     private @Nullable AtomicLong meteredBytes;
     private int meters;
     private boolean unflushed;
     private boolean closed;
 
-    /** What is wrong: told to the stream by an exception, which the stream ends with. */
-    private @Nullable AssertionError found;
+    /** The first violation. It is thrown inside the engine, which reports it back through {@link #fail}. */
+    private @Nullable AssertionError violation;
 
     long delivered;
-    long longParts;
+    long chunks;
     long cancels;
-    long bookmarks;
+    long progressCount;
 
-    /** How often there was no room. */
-    long refusals;
+    /** How often the sink was not writable. */
+    long backpressureCount;
 
-    /** How often a long response was to come in parts because memory was short. */
-    long savings;
+    /** How often the sink asked for a chunked response to save memory. */
+    long chunkPreferences;
 
-    private boolean savesMemory;
+    private boolean lowMemory;
 
     CheckedSink(MemoryStore store) {
         this.store = store;
     }
 
-    /** By the ids that the server knows them by. */
+    /** Returns the live watches by watch ID. */
     Map<Long, CheckedWatch> watches() {
-        throwFound();
+        throwViolation();
         return watches;
     }
 
-    /** Ids that ended by compaction and were not yet canceled by the client. */
+    /** Returns the IDs canceled by compaction that the client has not canceled yet. */
     Set<Long> ended() {
         return ended;
     }
@@ -73,54 +73,53 @@ class CheckedSink implements WatchSink {
         creating.add(watch);
     }
 
-    boolean room(int responses) {
-        room = responses;
-        boolean owed = owesWritable && room > 0;
-        owesWritable &= !owed;
-        return owed;
+    boolean capacity(int responses) {
+        capacity = responses;
+        boolean mustSignal = mustSignalWritable && capacity > 0;
+        mustSignalWritable &= !mustSignal;
+        return mustSignal;
     }
 
-    /** From now on wants long responses in parts, or no longer. */
-    void memoryTurns() {
-        savesMemory = !savesMemory;
+    void toggleLowMemory() {
+        lowMemory = !lowMemory;
     }
 
     @Override
     public boolean prefersParts() {
-        savings += savesMemory ? 1 : 0;
-        return savesMemory;
+        chunkPreferences += lowMemory ? 1 : 0;
+        return lowMemory;
     }
 
     void endOfTask() {
-        throwFound();
+        throwViolation();
         assertThat(unflushed).as("everything is flushed when a task ends").isFalse();
         assertThat(inFragments).as("no response is left unfinished").isNull();
     }
 
-    /** The stream is closed: from now on there is to be silence. */
+    /** Marks the stream closed; any later response is a violation. */
     void close() {
         closed = true;
     }
 
-    /** Everything that is published was delivered to everyone. */
+    /** Asserts that all published events were delivered. */
     void assertComplete() {
         watches.values().forEach(CheckedWatch::assertComplete);
     }
 
     @Override
     public boolean isWritable() {
-        owesWritable |= inLong != null;
-        return takesPart() && inLong == null;
+        mustSignalWritable |= chunkedWatch != null;
+        return takesPart() && chunkedWatch == null;
     }
 
     @Override
     public boolean takesPart() {
-        owesWritable |= room <= 0;
-        refusals += room <= 0 ? 1 : 0;
-        return room > 0;
+        mustSignalWritable |= capacity <= 0;
+        backpressureCount += capacity <= 0 ? 1 : 0;
+        return capacity > 0;
     }
 
-    /** Every other long response is metered. */
+    /** Meters every other chunked response. */
     @Override
     public @Nullable Consumer<EventBatch> newMeter() {
         AtomicLong bytes = meters++ % 2 == 0 ? new AtomicLong() : null;
@@ -136,37 +135,37 @@ class CheckedSink implements WatchSink {
         if (!fragment && meteredBytes != null) {
             assertThat(meteredBytes).as("the meter has seen all events").hasValue(eventBytes);
         }
-        inLong = watch;
-        longHeader = headerRevision;
-        longBytes = fragment ? -1 : eventBytes;
-        longRevision = 0;
+        chunkedWatch = watch;
+        chunkedHeader = headerRevision;
+        chunkedBytes = fragment ? -1 : eventBytes;
+        chunkedRevision = 0;
     }
 
-    /** A watcher that is canceled in the middle gets the rest before it hears of that. */
+    /** A response is completed even if its watcher is canceled halfway. */
     @Override
     public void part(EventBatch batch, boolean last) {
-        CheckedWatch watch = Objects.requireNonNull(inLong);
-        takeRoom();
-        longParts++;
-        if (longRevision == 0) {
-            watch.responseBegins(batch, longHeader);
-            longRevision = batch.change(0).revision();
+        CheckedWatch watch = Objects.requireNonNull(chunkedWatch);
+        consumeCapacity();
+        chunks++;
+        if (chunkedRevision == 0) {
+            watch.responseBegins(batch, chunkedHeader);
+            chunkedRevision = batch.change(0).revision();
         }
-        assertThat(batch.change(0).revision()).isGreaterThanOrEqualTo(longRevision);
-        if (longBytes >= 0) {
+        assertThat(batch.change(0).revision()).isGreaterThanOrEqualTo(chunkedRevision);
+        if (chunkedBytes >= 0) {
             assertThat(batch.lastRevision())
                     .as("one message is about one revision")
-                    .isEqualTo(longRevision);
+                    .isEqualTo(chunkedRevision);
         }
-        longRevision = batch.lastRevision();
-        take(watch, batch, longHeader);
-        if (longBytes >= 0) {
-            longBytes -= batch.encodedBytes();
-            assertThat(longBytes).as("what is still to come").isGreaterThanOrEqualTo(0);
-            assertThat(longBytes == 0).isEqualTo(last);
+        chunkedRevision = batch.lastRevision();
+        checkEvents(watch, batch, chunkedHeader);
+        if (chunkedBytes >= 0) {
+            chunkedBytes -= batch.encodedBytes();
+            assertThat(chunkedBytes).as("remaining bytes").isGreaterThanOrEqualTo(0);
+            assertThat(chunkedBytes == 0).isEqualTo(last);
         }
         if (last) {
-            inLong = null;
+            chunkedWatch = null;
             watch.responseEnds();
         }
     }
@@ -218,9 +217,9 @@ class CheckedSink implements WatchSink {
     @Override
     public void progress(long watchId, long revision) {
         written();
-        bookmarks++;
-        takeRoom();
-        assertThat(inLong).as("a long response is contiguous").isNull();
+        progressCount++;
+        consumeCapacity();
+        assertThat(chunkedWatch).as("a chunked response is contiguous").isNull();
         assertThat(revision).isLessThanOrEqualTo(store.publishedRevision());
         if (watchId == WatchStream.NO_WATCHER) {
             assertThat(watches).isNotEmpty();
@@ -233,16 +232,16 @@ class CheckedSink implements WatchSink {
     @Override
     public void events(long watchId, long headerRevision, EventBatch batch, boolean fragment) {
         CheckedWatch watch = known(watchId);
-        assertThat(inLong).as("a long response is contiguous").isNull();
+        assertThat(chunkedWatch).as("a chunked response is contiguous").isNull();
         assertThat(fragment && !watch.request().options().fragment()).isFalse();
         if (inFragments == null) {
-            takeRoom();
+            consumeCapacity();
             watch.responseBegins(batch, headerRevision);
         } else {
-            assertThat(inFragments).as("parts are contiguous").isSameAs(watch);
+            assertThat(inFragments).as("fragments are contiguous").isSameAs(watch);
             inFragments = null;
         }
-        take(watch, batch, headerRevision);
+        checkEvents(watch, batch, headerRevision);
         if (fragment) {
             inFragments = watch;
         } else {
@@ -250,12 +249,12 @@ class CheckedSink implements WatchSink {
         }
     }
 
-    private void takeRoom() {
-        assertThat(room).as("events and progress only while writable").isPositive();
-        room -= room == Transcript.UNLIMITED ? 0 : 1;
+    private void consumeCapacity() {
+        assertThat(capacity).as("events and progress only while writable").isPositive();
+        capacity -= capacity == Transcript.UNLIMITED ? 0 : 1;
     }
 
-    private void take(CheckedWatch watch, EventBatch batch, long headerRevision) {
+    private void checkEvents(CheckedWatch watch, EventBatch batch, long headerRevision) {
         written();
         assertThat(headerRevision).isBetween(batch.lastRevision(), store.publishedRevision());
         watch.events(batch, headerRevision);
@@ -264,18 +263,18 @@ class CheckedSink implements WatchSink {
 
     @Override
     public void flush() {
-        assertThat(inFragments).as("parts are contiguous").isNull();
+        assertThat(inFragments).as("fragments are contiguous").isNull();
         unflushed = false;
     }
 
     @Override
     public void fail(Throwable cause) {
-        found = cause instanceof AssertionError error ? error : new AssertionError("stream failed", cause);
+        violation = cause instanceof AssertionError error ? error : new AssertionError("stream failed", cause);
     }
 
-    private void throwFound() {
-        if (found != null) {
-            throw found;
+    private void throwViolation() {
+        if (violation != null) {
+            throw violation;
         }
     }
 
@@ -289,7 +288,7 @@ class CheckedSink implements WatchSink {
 
     private void written() {
         assertThat(closed).as("a closed stream is silent").isFalse();
-        assertThat(inFragments).as("parts are contiguous").isNull();
+        assertThat(inFragments).as("fragments are contiguous").isNull();
         unflushed = true;
     }
 }

@@ -16,8 +16,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a client was told of one interest, held against the full history of the store: first by one watcher, then by
- * those that take its place when the server starts anew. Nothing is lost or doubled between them.
+ * Checks what a client received for one watch against the store's full history, across server restarts: no event may be
+ * lost or duplicated.
  */
 final class CheckedWatch {
     private final MemoryStore store;
@@ -27,11 +27,11 @@ final class CheckedWatch {
     private long createdRevision;
     private long firstRevision;
     private long compactedAtStart;
-    private int seen; // changes of the log that are delivered or not wanted
+    private int seen; // log entries that were delivered or do not match
     private long lastRevision;
     private long lastProgress;
     private long lastHeader;
-    private long header; // of the response that is in progress
+    private long header; // of the response in progress
     private boolean inResponse;
     private int seenBefore;
     private long revisionBefore;
@@ -42,19 +42,19 @@ final class CheckedWatch {
         range = KeyRange.of(request.key(), request.rangeEnd());
     }
 
-    /** What the client asked for last. */
+    /** Returns the latest create request. */
     WatchCreate request() {
         return request;
     }
 
-    /** What the client asks a new server for: to go on where it was told last. */
+    /** Returns the request with which the client resumes on a restarted server. */
     WatchCreate resume() {
-        if (inResponse) { // the parts of a response that stays unfinished count for nothing
+        if (inResponse) { // a client discards an incomplete response
             inResponse = false;
             seen = seenBefore;
             lastRevision = revisionBefore;
         }
-        lastHeader = 0; // a new watcher starts after the last event, which may be below the last header
+        lastHeader = 0; // the new watcher starts after the last event, which may be below the last header
         request = new WatchCreate(request.key(), request.rangeEnd(), nextRevision(), 0, request.options());
         return request;
     }
@@ -72,7 +72,7 @@ final class CheckedWatch {
         }
     }
 
-    /** Whether the start is reached, so that there is progress to tell. */
+    /** Returns whether the start revision is reached, so that progress can be reported. */
     boolean hasStarted() {
         return request.startRevision() <= store.publishedRevision();
     }
@@ -81,18 +81,18 @@ final class CheckedWatch {
         return Math.max(firstRevision, Math.max(lastRevision, lastProgress) + 1);
     }
 
-    /** After a compaction, a client that was to be told where it is can go on elsewhere. */
+    /** Asserts that a {@code progress_notify} client could resume on another member after the last compaction. */
     void assertResumable() {
-        boolean toldNothing = Math.max(lastRevision, lastProgress) == 0;
-        // Clients that were told nothing begin anew at the revision of the created response.
-        long next = toldNothing && request.startRevision() == 0 ? createdRevision : nextRevision();
+        boolean receivedNothing = Math.max(lastRevision, lastProgress) == 0;
+        // A client that has received nothing resumes at the revision of the created response.
+        long next = receivedNothing && request.startRevision() == 0 ? createdRevision : nextRevision();
         if (request.options().progressNotify() && hasStarted()) {
             assertThat(next).as("where %s resumes", this).isGreaterThanOrEqualTo(store.compactedRevision());
         }
     }
 
     void compacted(long compactRevision) {
-        assertThat(nextRevision()).as("%s is really overtaken", this).isLessThan(compactRevision);
+        assertThat(nextRevision()).as("%s is behind the compaction", this).isLessThan(compactRevision);
     }
 
     void progress(long revision) {
@@ -100,18 +100,16 @@ final class CheckedWatch {
         assertThat(revision).isGreaterThanOrEqualTo(lastHeader).isGreaterThanOrEqualTo(request.startRevision());
         assertThat(revision).isGreaterThanOrEqualTo(firstRevision - 1);
         lastProgress = revision;
-        Change owed = nextOwed();
-        if (owed != null && owed.revision() <= revision) {
-            throw new AssertionError("progress %d, but %s is owed %s".formatted(revision, this, text(owed)));
+        Change expected = nextExpected();
+        if (expected != null && expected.revision() <= revision) {
+            throw new AssertionError("progress %d, but %s is missing %s".formatted(revision, this, text(expected)));
         }
     }
 
     void responseBegins(EventBatch batch, long headerRevision) {
         assertThat(headerRevision).as("header revisions of %s rise", this).isGreaterThan(lastHeader);
         header = headerRevision;
-        assertThat(batch.change(0).revision())
-                .as("%s does not get the same again", this)
-                .isGreaterThan(lastRevision);
+        assertThat(batch.change(0).revision()).as("%s gets no duplicate", this).isGreaterThan(lastRevision);
         assertThat(batch.change(0).revision())
                 .as("%s gets events above its progress", this)
                 .isGreaterThan(lastProgress);
@@ -120,7 +118,7 @@ final class CheckedWatch {
         revisionBefore = lastRevision;
     }
 
-    /** Takes the events of a response or of a part of it. */
+    /** Checks the events of a response, fragment or chunk. */
     void events(EventBatch batch, long headerRevision) {
         assertThat(inResponse).isTrue();
         assertThat(headerRevision).as("all fragments have the same header").isEqualTo(header);
@@ -131,54 +129,58 @@ final class CheckedWatch {
 
     void responseEnds() {
         inResponse = false;
-        Change owed = nextOwed();
-        if (owed != null && owed.revision() <= lastRevision) {
-            throw new AssertionError("revision %d of %s is split before %s".formatted(lastRevision, this, text(owed)));
+        Change expected = nextExpected();
+        if (expected != null && expected.revision() <= lastRevision) {
+            throw new AssertionError(
+                    "revision %d of %s is split before %s".formatted(lastRevision, this, text(expected)));
         }
-        if (owed != null && owed.revision() <= header) {
-            throw new AssertionError("header revision %d, but %s is owed %s".formatted(header, this, text(owed)));
+        if (expected != null && expected.revision() <= header) {
+            throw new AssertionError(
+                    "header revision %d, but %s is missing %s".formatted(header, this, text(expected)));
         }
         lastHeader = header;
     }
 
-    /** Everything that is published was delivered. */
+    /** Asserts that all published events were delivered. */
     void assertComplete() {
-        Change owed = nextOwed();
-        if (owed != null) {
-            throw new AssertionError("in the end %s is owed %s".formatted(this, text(owed)));
+        Change expected = nextExpected();
+        if (expected != null) {
+            throw new AssertionError("in the end %s is missing %s".formatted(this, text(expected)));
         }
     }
 
     private void event(Change change, byte @Nullable [] previous) {
-        Change owed = nextOwed();
-        if (owed == null || owed.revision() != change.revision() || !Arrays.equals(owed.key(), change.key())) {
-            throw new AssertionError("%s is owed %s, got %s".formatted(this, text(owed), text(change)));
+        Change expected = nextExpected();
+        if (expected == null
+                || expected.revision() != change.revision()
+                || !Arrays.equals(expected.key(), change.key())) {
+            throw new AssertionError("%s is missing %s, got %s".formatted(this, text(expected), text(change)));
         }
         assertThat(change.revision()).isLessThanOrEqualTo(store.publishedRevision());
-        assertThat(change.keyValue()).isEqualTo(owed.keyValue());
-        assertThat(change.delete()).isEqualTo(owed.delete());
+        assertThat(change.keyValue()).isEqualTo(expected.keyValue());
+        assertThat(change.delete()).isEqualTo(expected.delete());
         seen++;
         lastRevision = change.revision();
-        byte[] truth = store.valueAt(change.key(), change.revision() - 1);
+        byte[] expectedPrevious = store.valueAt(change.key(), change.revision() - 1);
         if (previous != null) {
             assertThat(request.options().previous()).isTrue();
             assertThat(change.revision() - 1).isGreaterThanOrEqualTo(compactedAtStart);
-            assertThat(previous).isEqualTo(truth);
-        } else if (request.options().previous() && truth != null) {
+            assertThat(previous).isEqualTo(expectedPrevious);
+        } else if (request.options().previous() && expectedPrevious != null) {
             assertThat(change.revision() - 1)
                     .as("a previous value may be missing only if it is compacted")
                     .isLessThan(store.compactedRevision());
         }
     }
 
-    /** The next change that the client is to get, null if it has all that is published. */
-    private @Nullable Change nextOwed() {
+    /** Returns the next published change that the client should receive, or null. */
+    private @Nullable Change nextExpected() {
         while (seen < store.log().size()) {
             Change change = store.log().get(seen);
             if (change.revision() > store.publishedRevision()) {
                 return null;
             }
-            if (wants(change)) {
+            if (matches(change)) {
                 return change;
             }
             seen++;
@@ -186,7 +188,7 @@ final class CheckedWatch {
         return null;
     }
 
-    private boolean wants(Change change) {
+    private boolean matches(Change change) {
         return change.revision() >= firstRevision
                 && Objects.requireNonNull(range).contains(change.key())
                 && !(change.delete()

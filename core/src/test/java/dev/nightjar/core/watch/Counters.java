@@ -10,7 +10,7 @@ import java.util.EnumMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** What the observer of a single loop was told. */
+/** Records the observer calls of one shard. */
 final class Counters implements WatchObserver {
     private final Map<WatcherState, Integer> watchers = new EnumMap<>(WatcherState.class);
     int streams;
@@ -26,7 +26,7 @@ final class Counters implements WatchObserver {
         return watchers.getOrDefault(state, 0);
     }
 
-    /** "synced/unsynced/victims" */
+    /** Returns "synced/unsynced/victims". */
     String states() {
         return watchers(WatcherState.SYNCED)
                 + "/" + watchers(WatcherState.UNSYNCED)

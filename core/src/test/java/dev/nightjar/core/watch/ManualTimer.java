@@ -9,13 +9,13 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.Executor;
 
-/** A clock and its timers, both moved by the test. */
+/** A clock and timer that the test advances. */
 final class ManualTimer implements WatchEnvironment.Timer {
     private record Task(long at, Runnable task) {}
 
     private final Executor loop;
     private final List<Task> tasks = new ArrayList<>();
-    private long now = -1_000_000; // a monotonic clock may well be negative
+    private long now = -1_000_000; // System.nanoTime() can be negative too
 
     ManualTimer(Executor loop) {
         this.loop = loop;
@@ -30,7 +30,7 @@ final class ManualTimer implements WatchEnvironment.Timer {
         return now;
     }
 
-    /** Time that passes while a task works. */
+    /** Simulates time spent inside a task, without firing timers. */
     void work(long nanos) {
         now += nanos;
     }
@@ -39,7 +39,7 @@ final class ManualTimer implements WatchEnvironment.Timer {
         return tasks.size();
     }
 
-    /** Moves to the next timer that is due within the time left, else to the end of it; returns what is left. */
+    /** Advances by {@code nanos}, stopping early to fire the next due timer. Returns the time remaining. */
     long advance(long nanos) {
         long end = now + nanos;
         Task next = tasks.stream()

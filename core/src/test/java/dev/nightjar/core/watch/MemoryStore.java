@@ -18,21 +18,18 @@ import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A store in memory with its whole history; any thread. Hostile on request: history that is compacted is really gone,
- * a scan may stop short, and reading may fail.
- */
+/** An in-memory store with fault injection: compacted history can be removed, and scans can stop early or fail. */
 public class MemoryStore implements ChangeSource, ChangeSource.Kept {
     /** One operation of a transaction; a null value deletes. */
     public record Op(String key, @Nullable String value) {}
 
-    /** Changes that can be found by key; few, so that tests reach the limit. */
-    static final int MOST_BY_KEY = 12;
+    /** The limit of a lookup by key; small, so that tests reach it. */
+    static final int MAX_LOOKUP_CHANGES = 12;
 
     private final List<@Nullable Change> records = new ArrayList<>();
     private final List<Change> log = new ArrayList<>();
     private final NavigableMap<String, StoredValue> live = new TreeMap<>();
-    private final NavigableMap<String, Integer> places = new TreeMap<>();
+    private final NavigableMap<String, Integer> addresses = new TreeMap<>();
     private volatile long published = 1;
     private volatile long compacted = -1;
     private @Nullable RuntimeException scanFailure;
@@ -43,7 +40,7 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
     private int keyScans;
     private int lookups;
 
-    /** Kept histories and readers of revisions that have not been closed; shared with the kept histories. */
+    /** Counts the pinned views and revision readers that are open. Shared with the pinned views. */
     private AtomicInteger openReaders = new AtomicInteger();
 
     @Override
@@ -56,7 +53,7 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
         return compacted;
     }
 
-    /** Executes a transaction at the next revision, unpublished; empty if nothing changes. */
+    /** Executes a transaction at the next revision without publishing it. Returns its changes. */
     public synchronized List<Change> write(List<Op> ops) {
         List<Change> changes = new ArrayList<>();
         long revision = published + 1;
@@ -74,17 +71,17 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
                             revision,
                             before == null ? 1 : before.version() + 1,
                             bytes(value));
-            int previousPlace = before == null ? 0 : places.getOrDefault(op.key(), 0);
+            int previousPlace = before == null ? 0 : addresses.getOrDefault(op.key(), 0);
             Change change = new Change(revision, value == null, next.key().toByteArray(), next.encode(), previousPlace);
             changes.add(change);
             records.add(change);
             log.add(change);
             if (value == null) {
                 live.remove(op.key());
-                places.remove(op.key());
+                addresses.remove(op.key());
             } else {
                 live.put(op.key(), next);
-                places.put(op.key(), records.size());
+                addresses.put(op.key(), records.size());
             }
         }
         return changes;
@@ -105,7 +102,7 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
         compacted = revision;
     }
 
-    /** Really takes away what the compaction made superfluous. */
+    /** Physically removes the records that the last compaction made obsolete. */
     synchronized void dropCompacted() {
         Map<String, Integer> latest = new TreeMap<>();
         for (int i = 0; i < records.size(); i++) {
@@ -124,12 +121,12 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
         }
     }
 
-    /** Everything that ever happened, whatever is compacted; for the test to compare with. */
+    /** Returns all changes ever made, including compacted ones. */
     List<Change> log() {
         return log;
     }
 
-    /** What a key held at a revision, null if it did not exist. */
+    /** Returns a key's encoded key-value at a revision, or null. */
     byte @Nullable [] valueAt(byte[] key, long revision) {
         for (int i = log.size() - 1; i >= 0; i--) {
             Change change = log.get(i);
@@ -144,12 +141,12 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
         scanFailure = failure;
     }
 
-    /** Does something in the middle of the next scan that finds anything. */
+    /** Runs an action during the next scan. */
     void duringScan(Runnable action) {
         duringScan = action;
     }
 
-    /** Scans stop of themselves after so many changes, at the next revision. */
+    /** Makes scans stop at the first revision boundary after this many changes. */
     void limitScans(int changes) {
         scanLimit = changes;
     }
@@ -174,19 +171,19 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
         if (fromRevision < compacted) {
             return -1;
         }
-        int shown = 0;
+        int visited = 0;
         long last = 0;
         Runnable action = duringScan;
         duringScan = () -> {};
         action.run();
         for (Change change : copy(fromRevision, toRevision)) {
-            if (shown >= scanLimit && change.revision() != last) {
+            if (visited >= scanLimit && change.revision() != last) {
                 return change.revision();
             }
             if (!visitor.visit(change)) {
                 return change.revision();
             }
-            shown++;
+            visited++;
             scannedChanges++;
             last = change.revision();
         }
@@ -206,7 +203,7 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
                 .filter(change -> Arrays.compareUnsigned(from, change.key()) <= 0
                         && (end == null || Arrays.compareUnsigned(change.key(), end) < 0))
                 .toList();
-        if (changes.size() > MOST_BY_KEY) {
+        if (changes.size() > MAX_LOOKUP_CHANGES) {
             return MANY;
         }
         lookups++;
@@ -218,12 +215,12 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
         return toRevision + 1;
     }
 
-    /** Tries to find something by key. */
+    /** Returns the number of lookups by key that were attempted. */
     int keyScans() {
         return keyScans;
     }
 
-    /** Those that did. */
+    /** Returns the number of lookups by key that succeeded. */
     int lookups() {
         return lookups;
     }
@@ -283,10 +280,11 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
             }
         }
         openReaders.incrementAndGet();
-        return new ListedChanges(changes, change -> before.get(change.previousPlace()), openReaders::decrementAndGet);
+        return new ListRevisionChanges(
+                changes, change -> before.get(change.previousPlace()), openReaders::decrementAndGet);
     }
 
-    /** Only called on a kept history. */
+    /** Only called on a pinned view. */
     @Override
     public void close() {
         compacted = Long.MAX_VALUE;
@@ -297,7 +295,7 @@ public class MemoryStore implements ChangeSource, ChangeSource.Kept {
         return openReaders.get();
     }
 
-    /** Bytes of a text in which {@code \xNN} stands for one byte. */
+    /** Encodes a string in which {@code \xNN} is an escaped byte. */
     public static ByteString bytes(String text) {
         ByteString.Output out = ByteString.newOutput();
         for (int i = 0; i < text.length(); i++) {

@@ -13,7 +13,9 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Random;
 
-/** A client in a {@link ModelRun}, with one stream to the server: it watches and cancels, and reads when it likes. */
+/**
+ * A client in a {@link ModelRun} that randomly creates and cancels watches on one stream, and reads at a random rate.
+ */
 final class ModelClient {
     private static final List<String> ENDS = List.of("", "b", "\\x00", "a0", "c");
 
@@ -22,7 +24,7 @@ final class ModelClient {
     private final CheckedSink sink;
     private final WatchStream stream;
 
-    /** @param resumed watches of the client on another server, which go on where they were told last */
+    /** @param resumed watches to resume after a server restart */
     ModelClient(
             Random random, MemoryStore store, CheckedSink sink, WatchStream stream, Collection<CheckedWatch> resumed) {
         this.random = random;
@@ -62,7 +64,7 @@ final class ModelClient {
         stream.create(watch.request());
     }
 
-    /** Cancels a watch, one that has ended, or one that never was. */
+    /** Cancels a live, compacted or unknown watch ID. */
     void cancel() {
         List<Long> ids = new ArrayList<>(sink.watches().keySet());
         ids.addAll(sink.ended());
@@ -76,17 +78,17 @@ final class ModelClient {
         stream.requestProgress();
     }
 
-    /** Takes some more responses, or none. */
+    /** Allows a random number of further responses, possibly none. */
     void read() {
-        room(random.nextInt(3) == 0 ? Transcript.UNLIMITED : random.nextInt(5));
+        capacity(random.nextInt(3) == 0 ? Transcript.UNLIMITED : random.nextInt(5));
     }
 
     void readAll() {
-        room(Transcript.UNLIMITED);
+        capacity(Transcript.UNLIMITED);
     }
 
-    private void room(int responses) {
-        if (sink.room(responses)) {
+    private void capacity(int responses) {
+        if (sink.capacity(responses)) {
             stream.writable();
         }
     }
@@ -96,12 +98,12 @@ final class ModelClient {
         sink.close();
     }
 
-    /** When all is delivered, a request for progress is answered if any watch has reached its start. */
+    /** Asserts that a progress request gets a response exactly if some watch has reached its start revision. */
     void assertProgress(Runnable idle) {
-        long before = sink.bookmarks;
+        long before = sink.progressCount;
         stream.requestProgress();
         idle.run();
-        assertThat(sink.bookmarks > before)
+        assertThat(sink.progressCount > before)
                 .isEqualTo(sink.watches().values().stream().anyMatch(CheckedWatch::hasStarted));
     }
 }

@@ -19,9 +19,8 @@ import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Random writers, clients, compactions, changes that are not listed, and restarts against the engine with small limits.
- * Everything runs in one thread: the loop and the reader are queues, and the seed says whose task is next. So a seed is
- * all that is needed to see the same again.
+ * A deterministic simulation of writers, clients, compactions, omitted changes and restarts, with very small limits.
+ * The event loop and the history reader are task queues on one thread, and the seed decides their interleaving.
  */
 final class ModelRun {
     static final List<String> KEYS = List.of("a", "a/1", "a/2", "b", "c\\xff", "d");
@@ -30,79 +29,87 @@ final class ModelRun {
     private static final int CLIENTS = 3;
 
     private final Random random;
-    private final Parts parts;
+    private final Collaborators collaborators;
     private final MemoryStore store;
     private final List<ModelClient> clients = new ArrayList<>();
     private final List<CheckedSink> sinks = new ArrayList<>();
     private ModelServer server;
     private int restarts;
 
-    /** Left open by servers that have stopped, which the store unmaps when it closes. */
+    /** Readers left open by killed servers. The real store unmaps their files when it closes. */
     private int abandonedReaders;
 
     private int scanCompactions;
-    private @Nullable AssertionError foundInScan;
+    private @Nullable AssertionError violationInScan;
 
-    /** What stands around the engine; a test of the checker puts something faulty there. */
-    record Parts(Supplier<MemoryStore> store, Function<MemoryStore, CheckedSink> sink) {
-        static final Parts SOUND = new Parts(MemoryStore::new, CheckedSink::new);
+    /** The engine's collaborators. {@link PlantedFaultTest} substitutes faulty ones. */
+    record Collaborators(Supplier<MemoryStore> store, Function<MemoryStore, CheckedSink> sink) {
+        static final Collaborators CORRECT = new Collaborators(MemoryStore::new, CheckedSink::new);
     }
 
-    /** How often a run came to the places where faults are likely. */
-    record Figures(
+    /** How often a run exercised each risky path. */
+    record Coverage(
             long events,
-            long longParts,
-            long savings,
-            long bookmarks,
+            long chunks,
+            long chunkPreferences,
+            long progressCount,
             long cancels,
-            long refusals,
+            long backpressureCount,
             int scans,
             int scanCompactions,
             int restarts) {
-        Figures plus(Figures other) {
-            return new Figures(
+        Coverage plus(Coverage other) {
+            return new Coverage(
                     events + other.events,
-                    longParts + other.longParts,
-                    savings + other.savings,
-                    bookmarks + other.bookmarks,
+                    chunks + other.chunks,
+                    chunkPreferences + other.chunkPreferences,
+                    progressCount + other.progressCount,
                     cancels + other.cancels,
-                    refusals + other.refusals,
+                    backpressureCount + other.backpressureCount,
                     scans + other.scans,
                     scanCompactions + other.scanCompactions,
                     restarts + other.restarts);
         }
 
-        boolean arePositive() {
+        boolean isComplete() {
             return LongStream.of(
-                            events, longParts, savings, bookmarks, cancels, refusals, scans, scanCompactions, restarts)
+                            events,
+                            chunks,
+                            chunkPreferences,
+                            progressCount,
+                            cancels,
+                            backpressureCount,
+                            scans,
+                            scanCompactions,
+                            restarts)
                     .allMatch(count -> count > 0);
         }
     }
 
-    ModelRun(long seed, Parts parts) {
+    ModelRun(long seed, Collaborators collaborators) {
         random = new Random(seed);
-        this.parts = parts;
-        store = parts.store().get();
+        this.collaborators = collaborators;
+        store = collaborators.store().get();
         server = new ModelServer(random, store);
     }
 
-    /** Runs to the end, in which everything is delivered. */
-    Figures run() {
+    /** Runs the random steps, then lets all events be delivered and checks the result. */
+    Coverage run() {
         for (int i = 0; i < STEPS; i++) {
             step();
-            if (foundInScan != null) {
-                throw foundInScan;
+            if (violationInScan != null) {
+                throw violationInScan;
             }
             clients.forEach(client -> client.sink().endOfTask());
         }
         finish();
-        return new Figures(
+        return new Coverage(
                 sinks.stream().mapToLong(sink -> sink.delivered).sum(),
-                sinks.stream().mapToLong(sink -> sink.longParts).sum(),
-                sinks.stream().mapToLong(sink -> sink.savings).sum(),
-                sinks.stream().mapToLong(sink -> sink.bookmarks).sum(),
+                sinks.stream().mapToLong(sink -> sink.chunks).sum(),
+                sinks.stream().mapToLong(sink -> sink.chunkPreferences).sum(),
+                sinks.stream().mapToLong(sink -> sink.progressCount).sum(),
                 sinks.stream().mapToLong(sink -> sink.cancels).sum(),
-                sinks.stream().mapToLong(sink -> sink.refusals).sum(),
+                sinks.stream().mapToLong(sink -> sink.backpressureCount).sum(),
                 store.scans(),
                 scanCompactions,
                 restarts);
@@ -122,7 +129,7 @@ final class ModelRun {
             case 17 -> sometimes(20, this::omit);
             case 18 -> server.history.before(1 + random.nextInt(10), this::burst);
             case 19 -> sometimes(20, this::restart);
-            case 20 -> sometimes(5, () -> clientOrNew().sink().memoryTurns());
+            case 20 -> sometimes(5, () -> clientOrNew().sink().toggleLowMemory());
             case 21, 22, 23, 24, 25, 26, 27 -> run(server.reader);
             default -> run(server.loop);
         }
@@ -180,17 +187,17 @@ final class ModelRun {
         try {
             compact();
         } catch (AssertionError e) {
-            foundInScan = e; // the scan takes it for a failure of its own
+            violationInScan = e; // the scan would catch it as a read failure
             throw e;
         }
     }
 
-    /** Mostly of what is old, so that some watchers live on. */
+    /** Compacts, usually at an old revision so that some watchers survive. */
     private void compact() {
         long from = Math.max(1, store.compactedRevision() + 1);
         if (from <= store.publishedRevision()) {
-            int most = (int) (store.publishedRevision() - from) + 1;
-            long revision = from + random.nextInt(random.nextInt(4) == 0 ? most : 1 + most / 4);
+            int span = (int) (store.publishedRevision() - from) + 1;
+            long revision = from + random.nextInt(random.nextInt(4) == 0 ? span : 1 + span / 4);
             server.watchable.compacting(revision);
             if (random.nextBoolean()) {
                 server.loop.runOne();
@@ -202,9 +209,9 @@ final class ModelRun {
         }
     }
 
-    /** Changes that the apply thread does not list, as they are too many. */
+    /** Writes changes that bypass the in-memory history, as very large batches do. */
     private void omit() {
-        server.history.before(0, () -> {}); // the apply thread, busy here, is the one that would write
+        server.history.before(0, () -> {}); // there is only one apply thread, so no burst can interleave
         for (int i = random.nextInt(20); i >= 0; i--) {
             write(false);
         }
@@ -221,7 +228,7 @@ final class ModelRun {
     }
 
     private void connect(Collection<CheckedWatch> watches) {
-        CheckedSink sink = parts.sink().apply(store);
+        CheckedSink sink = collaborators.sink().apply(store);
         sinks.add(sink);
         clients.add(new ModelClient(random, store, sink, server.openStream(sink), watches));
     }
@@ -232,7 +239,7 @@ final class ModelRun {
         }
     }
 
-    /** The server is killed or stopped; the store stays, and the clients come back. */
+    /** Kills or stops the server, restarts it on the same store, and reconnects the clients. */
     private void restart() {
         restarts++;
         List<ModelClient> before = List.copyOf(clients);
@@ -265,7 +272,7 @@ final class ModelRun {
         server.stop();
     }
 
-    /** Whatever is queued, and what follows a rest of the shard. */
+    /** Runs all queued tasks, including those delayed by the throttle. */
     private void runAll() {
         runQueued();
         long left = WatchLimits.DEFAULT.maxThrottleDelay().toNanos();

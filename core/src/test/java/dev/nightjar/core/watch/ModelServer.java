@@ -10,12 +10,12 @@ import dev.nightjar.core.watch.model.WatchLimits;
 import java.time.Duration;
 import java.util.Random;
 
-/** One life of the server in a {@link ModelRun}: the engine and the queues of its threads, which end with it. */
+/** One incarnation of the server in a {@link ModelRun}: the engine and its task queues. */
 final class ModelServer {
     final TaskQueue loop = new TaskQueue();
     final TaskQueue reader = new TaskQueue();
     final ManualTimer timer = new ManualTimer(loop);
-    final OvertakenHistory history;
+    final InterceptingHistory history;
     final WatchableStore watchable;
     private final Counters counters = new Counters();
     private final WatcherQuota quota = new WatcherQuota(1000);
@@ -23,16 +23,14 @@ final class ModelServer {
 
     ModelServer(Random random, MemoryStore store) {
         WatchLimits limits = limits(random);
-        history = new OvertakenHistory(limits.historyBytes(), store.publishedRevision());
+        history = new InterceptingHistory(limits.historyBytes(), store.publishedRevision());
         watchable = new WatchableStore(store, limits, counters, history, WatcherMemory.ofHeap());
         shard = watchable.openShard(new WatchEnvironment(loop, reader, timer, timer::now, random));
     }
 
-    /**
-     * Small limits, of which each is often one; in some lives all are: each event, response or change is then a task.
-     */
+    /** Returns small random limits. Sometimes all are 1, so that every change and response takes its own task. */
     private static WatchLimits limits(Random random) {
-        Small small = new Small(random, random.nextInt(8) == 0);
+        SmallLimits small = new SmallLimits(random, random.nextInt(8) == 0);
         return new WatchLimits(
                 1 + random.nextInt(5000),
                 new WatchLimits.Turn(small.upTo(10), small.upTo(200), small.upTo(5)),
@@ -43,9 +41,9 @@ final class ModelServer {
                 WatchLimits.DEFAULT.maxThrottleDelay());
     }
 
-    private record Small(Random random, boolean always) {
-        int upTo(int most) {
-            return always || random.nextInt(5) == 0 ? 1 : 1 + random.nextInt(most);
+    private record SmallLimits(Random random, boolean always) {
+        int upTo(int max) {
+            return always || random.nextInt(5) == 0 ? 1 : 1 + random.nextInt(max);
         }
     }
 
@@ -53,17 +51,17 @@ final class ModelServer {
         return shard.openStream(sink, quota);
     }
 
-    /** Runs a task of the loop or else of the reader; returns false if there is none. */
+    /** Runs one task, preferring the event loop. Returns false if there is none. */
     boolean runOne() {
         return loop.runOne() || reader.runOne();
     }
 
-    /** So many watchers are synced, and no others there. */
+    /** Asserts the number of watchers, and that all are synced. */
     void assertSynced(int watchers) {
         assertThat(counters.states()).isEqualTo(watchers + "/0/0");
     }
 
-    /** An orderly end: tasks that were queued still run and say nothing to anybody. */
+    /** Shuts down cleanly and checks that the remaining tasks have no effect. */
     void stop() {
         shard.close();
         while (runOne()) {

@@ -13,17 +13,14 @@ import org.junit.jupiter.api.Test;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Can {@link WatchModelTest} fail? Faults that watch engines have had are planted around this one, and each has to be
- * found as what it is; the same run without the fault is faultless.
- */
+/** Shows that {@link WatchModelTest} can fail: injects typical watch bugs and expects the checker to name each one. */
 class PlantedFaultTest {
     private static final Logger LOG = LoggerFactory.getLogger(PlantedFaultTest.class);
-    private static final int MOST_SEEDS = 1000;
+    private static final int MAX_SEEDS = 1000;
 
-    /** Says that it always takes events, and drops those for which there is no room. */
+    /** Claims to be always writable and drops the events that do not fit. */
     private static final class DroppingSink extends CheckedSink {
-        private boolean inParts;
+        private boolean inFragments;
         private boolean drops;
 
         DroppingSink(MemoryStore store) {
@@ -37,8 +34,8 @@ class PlantedFaultTest {
 
         @Override
         public void events(long watchId, long headerRevision, EventBatch batch, boolean fragment) {
-            drops = inParts ? drops : !super.isWritable();
-            inParts = fragment;
+            drops = inFragments ? drops : !super.isWritable();
+            inFragments = fragment;
             if (!drops) {
                 super.events(watchId, headerRevision, batch, fragment);
             }
@@ -52,7 +49,7 @@ class PlantedFaultTest {
         }
     }
 
-    /** Once a stream was full, its next watch that goes on gets its last response again. */
+    /** Repeats a watcher's last response after backpressure. */
     private static final class RepeatingSink extends CheckedSink {
         private @Nullable CheckedWatch lastWatch;
         private @Nullable EventBatch last;
@@ -82,7 +79,7 @@ class PlantedFaultTest {
         }
     }
 
-    /** Makes two responses of one where a revision has more than one change. */
+    /** Splits a revision across two responses. */
     private static final class SplittingSink extends CheckedSink {
         SplittingSink(MemoryStore store) {
             super(store);
@@ -100,11 +97,11 @@ class PlantedFaultTest {
         }
     }
 
-    /** Tells what is published instead of what was delivered. */
-    private static final class HastySink extends CheckedSink {
+    /** Reports progress at the published revision instead of the delivered one. */
+    private static final class PrematureProgressSink extends CheckedSink {
         private final MemoryStore store;
 
-        HastySink(MemoryStore store) {
+        PrematureProgressSink(MemoryStore store) {
             super(store);
             this.store = store;
         }
@@ -115,8 +112,8 @@ class PlantedFaultTest {
         }
     }
 
-    /** Takes a deletion at the compacted revision for garbage. */
-    private static final class GreedyStore extends MemoryStore {
+    /** Drops a delete at the compacted revision. */
+    private static final class DeleteDroppingStore extends MemoryStore {
         @Override
         public long scan(long fromRevision, long toRevision, Visitor visitor) {
             return super.scan(
@@ -127,44 +124,48 @@ class PlantedFaultTest {
     }
 
     @Test
-    void events_skipped_for_a_full_stream_are_found() {
-        assertFound("is owed (PUT|DELETE)", new ModelRun.Parts(MemoryStore::new, DroppingSink::new));
+    void detects_events_dropped_under_backpressure() {
+        assertFound("is missing (PUT|DELETE)", new ModelRun.Collaborators(MemoryStore::new, DroppingSink::new));
     }
 
     @Test
-    void events_that_come_again_after_a_stream_was_full_are_found() {
-        assertFound("does not get the same again", new ModelRun.Parts(MemoryStore::new, RepeatingSink::new));
+    void detects_events_duplicated_after_backpressure() {
+        assertFound("gets no duplicate", new ModelRun.Collaborators(MemoryStore::new, RepeatingSink::new));
     }
 
     @Test
-    void a_revision_in_two_responses_is_found() {
-        assertFound("revision \\d+ of .* is split", new ModelRun.Parts(MemoryStore::new, SplittingSink::new));
+    void detects_a_revision_split_across_responses() {
+        assertFound("revision \\d+ of .* is split", new ModelRun.Collaborators(MemoryStore::new, SplittingSink::new));
     }
 
     @Test
-    void progress_that_is_told_too_early_is_found() {
+    void detects_premature_progress() {
         assertFound(
-                "progress \\d+, but .* is owed|is really overtaken",
-                new ModelRun.Parts(MemoryStore::new, HastySink::new));
+                "progress \\d+, but .* is missing|is behind the compaction",
+                new ModelRun.Collaborators(MemoryStore::new, PrematureProgressSink::new));
     }
 
     @Test
-    void a_lost_deletion_at_the_compacted_revision_is_found() {
-        assertFound("(is owed|is split before) DELETE", new ModelRun.Parts(GreedyStore::new, CheckedSink::new));
+    void detects_a_lost_delete_at_the_compacted_revision() {
+        assertFound(
+                "(is missing|is split before) DELETE",
+                new ModelRun.Collaborators(DeleteDroppingStore::new, CheckedSink::new));
     }
 
-    private static void assertFound(String complaint, ModelRun.Parts faulty) {
-        for (int seed = 0; seed < MOST_SEEDS; seed++) {
+    private static void assertFound(String expectedMessage, ModelRun.Collaborators faulty) {
+        for (int seed = 0; seed < MAX_SEEDS; seed++) {
             ModelRun run = new ModelRun(seed, faulty);
             AssertionError found = catchThrowableOfType(AssertionError.class, run::run);
             if (found != null) {
                 LOG.info("found by {} seeds: {}", seed + 1, found.getMessage());
-                assertThat(found).message().containsPattern(complaint);
-                assertThat(new ModelRun(seed, ModelRun.Parts.SOUND).run().events())
+                assertThat(found).message().containsPattern(expectedMessage);
+                assertThat(new ModelRun(seed, ModelRun.Collaborators.CORRECT)
+                                .run()
+                                .events())
                         .isPositive();
                 return;
             }
         }
-        throw new AssertionError("not found by " + MOST_SEEDS + " seeds: " + complaint);
+        throw new AssertionError("not found by " + MAX_SEEDS + " seeds: " + expectedMessage);
     }
 }

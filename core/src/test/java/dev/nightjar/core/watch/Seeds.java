@@ -6,13 +6,13 @@ package dev.nightjar.core.watch;
 
 import java.util.Random;
 
-/** Seeds of random tests: from the system property {@code nightjar.seed}, else fixed and a fresh one. */
+/** Seeds for randomized tests. */
 public final class Seeds {
     static final String PROPERTY = "nightjar.seed";
 
     private Seeds() {}
 
-    /** The seed given by the property, else {@code count} seeds of which the first half never change. */
+    /** Returns the seed in {@code nightjar.seed} if set, otherwise {@code count} seeds of which half are fixed. */
     public static long[] some(int count) {
         Long given = Long.getLong(PROPERTY);
         if (given != null) {
@@ -26,10 +26,10 @@ public final class Seeds {
         return seeds;
     }
 
-    /** Tells how to see a failure again. */
+    /** Wraps a failure with the command that reproduces it. */
     public static AssertionError failed(long seed, String test, Throwable cause) {
         return new AssertionError(
-                "seed " + seed + "; again with: JAVA_HOME=$(bash config/find-jdk) ./mvnw -pl core -am test"
+                "seed " + seed + "; reproduce with: JAVA_HOME=$(bash config/find-jdk) ./mvnw -pl core -am test"
                         + " -Dsurefire.failIfNoSpecifiedTests=false -Dtest=" + test + " -D" + PROPERTY + "=" + seed,
                 cause);
     }

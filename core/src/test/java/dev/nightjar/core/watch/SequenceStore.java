@@ -14,9 +14,9 @@ import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A store whose whole history follows from a rule, so that it needs neither memory nor locks: revision r puts key
- * {@code k<r modulo KEYS>}, and every fifth revision also changes {@code five} many times. Values are revisions.
- * History that is compacted during a scan disappears under it. Any thread reads, one writes.
+ * A lock-free store whose history is computed: revision r puts the key {@code k<r % KEYS>} with the value r, and every
+ * fifth revision also changes {@code five} many times. Compaction takes effect during a running scan. Supports one
+ * writer and any number of readers.
  */
 final class SequenceStore implements ChangeSource, ChangeSource.Kept {
     static final int KEYS = 7;
@@ -85,7 +85,7 @@ final class SequenceStore implements ChangeSource, ChangeSource.Kept {
         return toRevision + 1;
     }
 
-    /** Nothing is found by key: the rule has no end of changes for each. */
+    /** Always declines, which forces a scan. */
     @Override
     public long scanKeys(byte[] from, byte @Nullable [] end, long fromRevision, long toRevision, Visitor visitor) {
         return fromRevision < compacted ? -1 : MANY;
@@ -105,7 +105,7 @@ final class SequenceStore implements ChangeSource, ChangeSource.Kept {
                 .mapToObj(SequenceStore::changes)
                 .flatMap(List::stream)
                 .toList();
-        return fromRevision < compacted ? null : new ListedChanges(changes, this::previous, () -> {});
+        return fromRevision < compacted ? null : new ListRevisionChanges(changes, this::previous, () -> {});
     }
 
     @Override

@@ -13,12 +13,12 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Clients that read nothing for long are told of, and only they. */
+/** Reporting of streams whose client has stopped reading. */
 class StalledStreamsTest {
     private final WatchScript script = new WatchScript();
 
     @BeforeEach
-    void two_victims_of_a_stream() {
+    void create_a_stream_with_three_watchers_and_no_capacity() {
         script.check("""
                 > s create a
                 s 0 created @1
@@ -26,7 +26,7 @@ class StalledStreamsTest {
                 s 1 created @1
                 > s create b
                 s 2 created @1
-                > s room 0
+                > s allow 0
                 > put a 2
                 > put b 3
                 > put x 4
@@ -34,7 +34,7 @@ class StalledStreamsTest {
     }
 
     @Test
-    void a_stream_that_takes_nothing_for_half_a_minute_is_told_with_what_waits() {
+    void stream_blocked_for_thirty_seconds_is_reported() {
         script.check("> wait 29000\n");
         assertThat(script.counters().stalled).isZero();
         script.check("> wait 12000\n");
@@ -50,10 +50,10 @@ class StalledStreamsTest {
     }
 
     @Test
-    void a_stream_that_reads_now_and_then_is_not() {
+    void stream_that_reads_occasionally_is_not_reported() {
         for (int i = 0; i < 20; i++) {
             script.check("> wait 10000\n");
-            assertThat(script.sink("s").room(1)).isTrue();
+            assertThat(script.sink("s").capacity(1)).isTrue();
             script.stream("s").writable();
             script.puts(1, _ -> "a");
             script.run();
@@ -66,18 +66,18 @@ class StalledStreamsTest {
     }
 
     @Test
-    void it_is_over_when_the_client_reads_or_leaves() {
+    void stall_ends_when_the_client_reads_or_disconnects() {
         script.check("""
                 > t create a
                 t 0 created @4
-                > t room 0
+                > t allow 0
                 > put a 5
                 > wait 45000
                 """);
         assertThat(script.counters().stalled).isEqualTo(2);
         script.check("> t close\n> wait 10000\n");
         assertThat(script.counters().stalled).isEqualTo(1);
-        script.sink("s").room(Transcript.UNLIMITED);
+        script.sink("s").capacity(Transcript.UNLIMITED);
         script.stream("s").writable();
         script.run();
         assertThat(script.takeOutput()).hasSize(3);
@@ -87,7 +87,7 @@ class StalledStreamsTest {
     }
 
     @Test
-    void a_stream_whose_victims_were_canceled_waits_for_nothing() {
+    void stream_whose_victims_are_canceled_is_not_stalled() {
         script.check("""
                 > s cancel 0
                 s 0 canceled @4

@@ -11,7 +11,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 
-/** A KeyValue as the store encodes it; all zero and empty but key and modRevision in a delete. */
+/** A {@code KeyValue} as the store encodes it. A delete has only the key and the mod revision. */
 public record StoredValue(ByteString key, long createRevision, long modRevision, long version, ByteString value) {
 
     public byte[] encode() {

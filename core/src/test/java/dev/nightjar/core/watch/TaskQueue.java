@@ -7,7 +7,7 @@ package dev.nightjar.core.watch;
 import java.util.ArrayDeque;
 import java.util.concurrent.Executor;
 
-/** A loop that runs one task when the test says so. */
+/** An executor that runs tasks one at a time, on demand. */
 final class TaskQueue implements Executor {
     private final ArrayDeque<Runnable> tasks = new ArrayDeque<>();
 

@@ -11,54 +11,53 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** A sink that writes each response as a line of text, and takes as many as the test allows. */
+/** A sink that records each response as a line of text, and accepts as many as the test allows. */
 final class Transcript implements WatchSink {
     static final int UNLIMITED = Integer.MAX_VALUE;
 
     private final String name;
     private final Consumer<String> lines;
-    private int room = UNLIMITED;
-    private boolean owesWritable;
+    private int capacity = UNLIMITED;
+    private boolean mustSignalWritable;
     private int unflushed;
     private @Nullable RuntimeException failure;
     private Runnable duringEvents = () -> {};
-    private final List<String> keptBack = new ArrayList<>();
-    private boolean isLong;
+    private final List<String> deferred = new ArrayList<>();
+    private boolean inChunked;
     private boolean prefersParts;
     private boolean fragments;
-    private String longPrefix = "";
+    private String chunkPrefix = "";
 
     Transcript(String name, Consumer<String> lines) {
         this.name = name;
         this.lines = lines;
     }
 
-    /** Takes so many more responses with events; returns whether the stream is owed a word. */
-    boolean room(int responses) {
-        room = responses;
-        boolean owed = owesWritable && room > 0;
-        if (owed) {
-            owesWritable = false;
+    /** Allows this many more responses. Returns whether the caller must signal writability to the stream. */
+    boolean capacity(int responses) {
+        capacity = responses;
+        boolean mustSignal = mustSignalWritable && capacity > 0;
+        if (mustSignal) {
+            mustSignalWritable = false;
         }
-        return owed;
+        return mustSignal;
     }
 
-    /** Does something in the middle of the next response with events. */
+    /** Runs an action inside every response with events. */
     void onEvents(Runnable action) {
         duringEvents = action;
     }
 
-    void breakDown(RuntimeException cause) {
+    void failWith(RuntimeException cause) {
         failure = cause;
     }
 
-    /** Responses written since the last flush. */
+    /** Returns the number of responses written since the last flush. */
     int unflushed() {
         return unflushed;
     }
 
-    /** From now on wants long messages in parts, or not. */
-    void preferParts(boolean preferred) {
+    void preferChunks(boolean preferred) {
         prefersParts = preferred;
     }
 
@@ -69,34 +68,34 @@ final class Transcript implements WatchSink {
 
     @Override
     public boolean isWritable() {
-        owesWritable |= isLong;
-        return takesPart() && !isLong;
+        mustSignalWritable |= inChunked;
+        return takesPart() && !inChunked;
     }
 
     @Override
     public boolean takesPart() {
-        owesWritable |= room <= 0;
-        return room > 0;
+        mustSignalWritable |= capacity <= 0;
+        return capacity > 0;
     }
 
     @Override
     public void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes) {
-        isLong = true;
+        inChunked = true;
         fragments = fragment;
-        longPrefix = watchId + " @" + headerRevision + (fragment ? "" : " (" + eventBytes + ")");
+        chunkPrefix = watchId + " @" + headerRevision + (fragment ? "" : " (" + eventBytes + ")");
     }
 
     @Override
     public void part(EventBatch batch, boolean last) {
         written();
-        String text = longPrefix + text(batch) + (last ? "" : fragments ? " ..." : " +");
-        isLong = false;
+        String text = chunkPrefix + text(batch) + (last ? "" : fragments ? " ..." : " +");
+        inChunked = false;
         line(text);
-        isLong = !last;
-        longPrefix = fragments ? longPrefix : "   ";
+        inChunked = !last;
+        chunkPrefix = fragments ? chunkPrefix : "   ";
         if (last) {
-            keptBack.forEach(this::line);
-            keptBack.clear();
+            deferred.forEach(this::line);
+            deferred.clear();
         }
     }
 
@@ -127,7 +126,7 @@ final class Transcript implements WatchSink {
 
     @Override
     public void progress(long watchId, long revision) {
-        takeRoom();
+        consumeCapacity();
         line(watchId + " progress @" + revision);
     }
 
@@ -141,13 +140,13 @@ final class Transcript implements WatchSink {
         if (failure != null) {
             throw failure;
         }
-        takeRoom();
+        consumeCapacity();
         duringEvents.run();
     }
 
-    private void takeRoom() {
-        if (room != UNLIMITED) {
-            room--;
+    private void consumeCapacity() {
+        if (capacity != UNLIMITED) {
+            capacity--;
         }
     }
 
@@ -172,14 +171,14 @@ final class Transcript implements WatchSink {
 
     @Override
     public void fail(Throwable cause) {
-        isLong = false;
+        inChunked = false;
         line("failed: " + cause.getMessage());
         flush();
     }
 
     private void line(String text) {
-        if (isLong) {
-            keptBack.add(text);
+        if (inChunked) {
+            deferred.add(text);
             return;
         }
         unflushed++;

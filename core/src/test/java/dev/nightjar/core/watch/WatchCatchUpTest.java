@@ -13,13 +13,13 @@ import dev.nightjar.core.watch.model.WatcherState;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Watchers that begin in the past: how far a scan goes, who shares it, and whose turn it is. */
+/** Watchers that start in the past: the limits of a pass, sharing of passes, and fairness. */
 class WatchCatchUpTest {
-    private static final long PLENTY = WatchLimits.DEFAULT.historyBytes();
+    private static final long LARGE = WatchLimits.DEFAULT.historyBytes();
 
     private static WatchLimits catchUp(int changes, long bytes, int watchers) {
         return new WatchLimits(
-                PLENTY,
+                LARGE,
                 WatchLimits.Turn.DEFAULT,
                 new WatchLimits.CatchUp(changes, bytes, watchers, 0),
                 WatchLimits.Revision.DEFAULT,
@@ -30,7 +30,7 @@ class WatchCatchUpTest {
 
     @Test
     void a_scan_ends_with_the_revision_that_reaches_the_number_of_changes() {
-        WatchScript script = new WatchScript(catchUp(4, PLENTY, 100), 1);
+        WatchScript script = new WatchScript(catchUp(4, LARGE, 100), 1);
         for (int transaction = 0; transaction < 12; transaction++) {
             script.check("> txn put a x, put b x, put c x\n");
         }
@@ -38,7 +38,7 @@ class WatchCatchUpTest {
         script.run();
         List<String> lines = script.takeOutput();
         assertThat(lines.subList(1, lines.size()).stream().map(line -> line.split("PUT", -1).length - 1))
-                .as("two whole revisions each, and what is left when the rest is recent")
+                .as("two whole revisions per response")
                 .containsExactly(6, 6, 6, 6, 6, 6);
         assertThat(script.store().scannedChanges())
                 .as("what was read is not read again")
@@ -62,8 +62,8 @@ class WatchCatchUpTest {
     }
 
     @Test
-    void more_watchers_than_a_scan_serves_are_served_by_further_scans() {
-        WatchScript script = new WatchScript(catchUp(1000, PLENTY, 3), 1);
+    void watchers_beyond_the_limit_get_further_scans() {
+        WatchScript script = new WatchScript(catchUp(1000, LARGE, 3), 1);
         script.puts(5, revision -> "k");
         script.check("> hold\n");
         for (int i = 0; i < 10; i++) {
@@ -76,8 +76,8 @@ class WatchCatchUpTest {
     }
 
     @Test
-    void one_scan_is_shared_by_all_who_need_it() {
-        WatchScript script = new WatchScript(catchUp(1000, PLENTY, 100), 1);
+    void watchers_share_one_scan() {
+        WatchScript script = new WatchScript(catchUp(1000, LARGE, 100), 1);
         script.puts(50, revision -> "k");
         script.check("> hold\n");
         for (int i = 0; i < 10; i++) {
@@ -89,8 +89,8 @@ class WatchCatchUpTest {
     }
 
     @Test
-    void the_far_behind_and_the_nearly_synced_take_turns() {
-        WatchScript script = new WatchScript(catchUp(10, PLENTY, 100), 1);
+    void sweep_and_nearest_scans_alternate() {
+        WatchScript script = new WatchScript(catchUp(10, LARGE, 100), 1);
         script.puts(100, revision -> "k");
         script.check("> hold\n");
         script.stream("far").create(create("k", "", 2));
@@ -106,26 +106,26 @@ class WatchCatchUpTest {
     }
 
     @Test
-    void newcomers_do_not_hold_up_those_who_have_come_far() {
-        WatchScript script = new WatchScript(catchUp(10, PLENTY, 100), 1);
+    void new_watchers_do_not_starve_older_ones() {
+        WatchScript script = new WatchScript(catchUp(10, LARGE, 100), 1);
         script.puts(100, revision -> "k");
         script.check("> hold\n");
         script.stream("first").create(create("k", "", 2));
-        int newcomers = 0;
+        int added = 0;
         while (script.counters().watchers(WatcherState.SYNCED) == 0) {
             script.stream("new").create(create("k", "", 2));
-            newcomers++;
+            added++;
             while (script.loop().runOne()) {
-                // until the reader has something to do
+                // drain the event loop
             }
             script.reader().runOne();
-            assertThat(newcomers).as("passes until the first is synced").isLessThan(40);
+            assertThat(added).as("passes until the first is synced").isLessThan(40);
         }
     }
 
     @Test
-    void a_watcher_far_behind_on_a_quiet_key_is_synced_without_a_scan() {
-        WatchScript script = new WatchScript(catchUp(10, PLENTY, 100), 1);
+    void distant_watcher_of_a_quiet_key_is_synced_without_a_scan() {
+        WatchScript script = new WatchScript(catchUp(10, LARGE, 100), 1);
         script.puts(100, revision -> revision.equals("50") ? "quiet" : "busy");
         script.check("""
                 > s create quiet start=2
@@ -137,8 +137,8 @@ class WatchCatchUpTest {
     }
 
     @Test
-    void what_has_too_many_changes_to_be_found_by_key_is_scanned() {
-        WatchScript script = new WatchScript(catchUp(10, PLENTY, 100), 1);
+    void dense_range_falls_back_to_a_scan() {
+        WatchScript script = new WatchScript(catchUp(10, LARGE, 100), 1);
         script.puts(100, revision -> "busy");
         script.stream("s").create(create("busy", "", 2));
         script.run();
@@ -148,8 +148,8 @@ class WatchCatchUpTest {
     }
 
     @Test
-    void that_is_found_out_for_all_watchers_of_the_key_in_a_few_lookups() {
-        WatchScript script = new WatchScript(catchUp(10, PLENTY, 100), 1);
+    void few_lookups_classify_all_watchers_of_a_dense_range() {
+        WatchScript script = new WatchScript(catchUp(10, LARGE, 100), 1);
         script.puts(200, revision -> "busy");
         script.check("> hold\n");
         for (int start = 2; start <= 180; start += 2) {
@@ -161,7 +161,7 @@ class WatchCatchUpTest {
     }
 
     @Test
-    void lookups_end_with_the_bytes_of_a_pass_and_go_on_where_they_ended() {
+    void lookup_stops_at_the_byte_limit_and_resumes() {
         WatchScript script = new WatchScript(catchUp(10, 60, 100), 1);
         script.puts(100, revision -> "k" + Integer.parseInt(revision) % 20);
         script.check("> hold\n");

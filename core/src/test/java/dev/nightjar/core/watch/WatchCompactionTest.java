@@ -9,11 +9,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.core.watch.model.WatchLimits;
 import org.junit.jupiter.api.Test;
 
-/** Starts below, at and above the compacted revision, and changes that are not listed. */
+/** Start revisions around the compacted revision, and changes that bypass the in-memory history. */
 class WatchCompactionTest {
     private final WatchScript script = new WatchScript();
 
-    /** The recent history keeps next to nothing, so that all is read from the store. */
+    /** Has almost no in-memory history, so everything is read from the store. */
     private final WatchScript fromStore = new WatchScript(WatchLimits.DEFAULT, 1);
 
     @Test
@@ -41,7 +41,7 @@ class WatchCompactionTest {
     }
 
     @Test
-    void an_id_canceled_by_compaction_is_free_at_once_but_not_given_automatically() {
+    void id_canceled_by_compaction_can_be_reused_but_is_not_assigned_automatically() {
         script.check("""
                 > put a 2
                 > put a 3
@@ -79,7 +79,7 @@ class WatchCompactionTest {
     }
 
     @Test
-    void there_is_no_previous_value_of_the_compacted_revision() {
+    void events_at_the_compacted_revision_have_no_previous_value() {
         for (WatchScript each : new WatchScript[] {script, fromStore}) {
             each.check("""
                     > put k 2
@@ -96,16 +96,16 @@ class WatchCompactionTest {
     }
 
     @Test
-    void a_previous_value_that_is_really_gone_is_left_out_and_the_event_is_delivered() {
+    void event_is_delivered_without_a_compacted_previous_value() {
         script.check("""
                 > put k 2
                 > s create k prev
                 s 0 created @2
-                > s room 0
+                > s allow 0
                 > put k 3
                 > put k 4
                 > compact 4 drop
-                > s room all
+                > s allow all
                 s 0 @4 PUT k=3 c2 m3 v2; PUT k=4 c2 m4 v3
                 """);
     }
@@ -124,7 +124,7 @@ class WatchCompactionTest {
     }
 
     @Test
-    void interested_watchers_are_told_where_they_are_before_a_compaction() {
+    void progress_watchers_are_notified_before_a_compaction() {
         script.check("""
                 > s create quiet progress
                 s 0 created @1
@@ -144,7 +144,7 @@ class WatchCompactionTest {
     }
 
     @Test
-    void a_watcher_whose_place_is_not_endangered_is_not_told() {
+    void watcher_above_the_compaction_is_not_notified() {
         script.check("""
                 > put busy 2
                 > put busy 3
@@ -156,7 +156,7 @@ class WatchCompactionTest {
     }
 
     @Test
-    void a_client_that_would_resume_at_the_revision_of_its_created_response_is_told() {
+    void client_that_would_resume_at_its_created_revision_is_notified() {
         script.check("""
                 > put busy 2
                 > s create quiet progress
@@ -172,7 +172,7 @@ class WatchCompactionTest {
     }
 
     @Test
-    void a_client_that_would_resume_where_it_began_is_told_though_its_watcher_is_far_beyond() {
+    void client_that_would_resume_at_its_start_revision_is_notified() {
         script.check("""
                 > put busy 2
                 > put busy 3
@@ -188,27 +188,27 @@ class WatchCompactionTest {
     }
 
     @Test
-    void whoever_lags_when_a_compaction_is_announced_is_told_as_soon_as_it_has_everything() {
+    void lagging_watcher_gets_compaction_progress_once_synced() {
         script.check("""
                 > s create busy progress
                 s 0 created @1
                 > s create quiet progress
                 s 1 created @1
-                > s room 0
+                > s allow 0
                 > put busy 2
                 > put other 3
                 > compact 3
                 > put other 4
-                > s room 1
+                > s allow 1
                 s 0 @4 PUT busy=2 c2 m2 v1
-                > s room all
+                > s allow all
                 s 0 progress @4
                 s 1 progress @4
                 """);
     }
 
     @Test
-    void changes_that_are_not_listed_are_read_from_the_store() {
+    void omitted_changes_are_read_from_the_store() {
         script.check("""
                 > put many 2
                 > s create many
@@ -235,12 +235,12 @@ class WatchCompactionTest {
     }
 
     @Test
-    void unsynced_and_victims_live_through_changes_that_are_not_listed() {
+    void unsynced_and_victim_watchers_receive_omitted_changes() {
         script.check("""
                 > put many 2
                 > s create many
                 s 0 created @2
-                > s room 0
+                > s allow 0
                 > put many 3
                 > t create other
                 t 0 created @3
@@ -250,13 +250,13 @@ class WatchCompactionTest {
                 > omit 5
                 > run
                 t 1 @5 PUT many=2 c2 m2 v1; PUT many=3 c2 m3 v2; PUT many=4 c2 m4 v3; PUT many=5 c2 m5 v4
-                > s room all
+                > s allow all
                 s 0 @5 PUT many=3 c2 m3 v2; PUT many=4 c2 m4 v3; PUT many=5 c2 m5 v4
                 """);
     }
 
     @Test
-    void an_idle_watcher_survives_a_compaction_among_changes_that_are_not_listed() {
+    void idle_watcher_survives_a_compaction_of_omitted_changes() {
         script.check("""
                 > s create quiet
                 s 0 created @1
@@ -273,7 +273,7 @@ class WatchCompactionTest {
     }
 
     @Test
-    void compaction_of_changes_that_are_not_listed_takes_nothing_from_synced_watchers() {
+    void synced_watchers_receive_omitted_changes_despite_a_compaction() {
         script.check("""
                 > s create many
                 s 0 created @1
@@ -290,7 +290,7 @@ class WatchCompactionTest {
     }
 
     @Test
-    void nor_do_several_compactions_before_the_loop_has_looked() {
+    void synced_watchers_receive_omitted_changes_despite_several_compactions() {
         script.check("""
                 > s create many
                 s 0 created @1
@@ -310,7 +310,7 @@ class WatchCompactionTest {
     }
 
     @Test
-    void a_loop_that_stood_still_over_many_compactions_cancels_synced_watchers_that_may_have_missed_some() {
+    void shard_stalled_over_many_compactions_cancels_the_affected_watchers() {
         script.check("""
                 > put other 2
                 > s create quiet
@@ -335,7 +335,7 @@ class WatchCompactionTest {
     }
 
     @Test
-    void a_store_that_cannot_be_read_fails_the_streams_that_need_it() {
+    void read_failure_fails_only_the_streams_that_need_the_store() {
         fromStore.puts(2, revision -> "k");
         fromStore.store().failScans(new IllegalStateException("bad block"));
         fromStore.check("""

@@ -11,14 +11,14 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Every limit of turns, responses and streams is reached here; those of catching up are in {@code WatchCatchUpTest}.
+ * The limits of dispatch rounds, responses and streams. {@link WatchCatchUpTest} covers those of catch-up.
  */
 class WatchLimitsTest {
-    private static final long PLENTY = WatchLimits.DEFAULT.historyBytes();
+    private static final long LARGE = WatchLimits.DEFAULT.historyBytes();
 
-    private static WatchLimits turn(int changes, long bytes, int responses) {
+    private static WatchLimits dispatch(int changes, long bytes, int responses) {
         return new WatchLimits(
-                PLENTY,
+                LARGE,
                 new WatchLimits.Turn(changes, bytes, responses),
                 WatchLimits.CatchUp.DEFAULT,
                 WatchLimits.Revision.DEFAULT,
@@ -29,7 +29,7 @@ class WatchLimitsTest {
 
     private static WatchLimits stream(WatchLimits.Stream stream) {
         return new WatchLimits(
-                PLENTY,
+                LARGE,
                 WatchLimits.Turn.DEFAULT,
                 WatchLimits.CatchUp.DEFAULT,
                 WatchLimits.Revision.DEFAULT,
@@ -39,17 +39,17 @@ class WatchLimitsTest {
     }
 
     @Test
-    void a_revision_of_which_many_ranges_want_much_is_matched_in_steps_and_comes_whole() {
-        WatchLimits.Revision revision = new WatchLimits.Revision(PLENTY, PLENTY, PLENTY, 1);
+    void revision_with_many_matches_is_matched_in_steps_and_delivered_whole() {
+        WatchLimits.Revision revision = new WatchLimits.Revision(LARGE, LARGE, LARGE, 1);
         WatchLimits limits = new WatchLimits(
-                PLENTY,
+                LARGE,
                 WatchLimits.Turn.DEFAULT,
                 WatchLimits.CatchUp.DEFAULT,
                 revision,
                 WatchLimits.Stream.DEFAULT,
                 WatchLimits.DEFAULT.progressInterval(),
                 WatchLimits.DEFAULT.maxThrottleDelay());
-        new WatchScript(limits, PLENTY).check("""
+        new WatchScript(limits, LARGE).check("""
                 > s create a to=z id=1
                 s 1 created @1
                 > s create a to=y id=2
@@ -68,8 +68,8 @@ class WatchLimitsTest {
     }
 
     @Test
-    void a_turn_ends_with_the_revision_that_reaches_the_number_of_changes() {
-        new WatchScript(turn(4, PLENTY, 1000), PLENTY).check("""
+    void round_ends_with_the_revision_that_reaches_the_change_limit() {
+        new WatchScript(dispatch(4, LARGE, 1000), LARGE).check("""
                 > s create a to=z
                 s 0 created @1
                 > hold
@@ -83,8 +83,8 @@ class WatchLimitsTest {
     }
 
     @Test
-    void a_turn_ends_with_the_revision_that_reaches_the_bytes() {
-        new WatchScript(turn(1000, 20, 1000), PLENTY).check("""
+    void round_ends_with_the_revision_that_reaches_the_byte_limit() {
+        new WatchScript(dispatch(1000, 20, 1000), LARGE).check("""
                 > s create a
                 s 0 created @1
                 > hold
@@ -99,8 +99,8 @@ class WatchLimitsTest {
     }
 
     @Test
-    void the_responses_of_a_turn_are_spread_over_tasks_and_nothing_overtakes() {
-        WatchScript script = new WatchScript(turn(1000, PLENTY, 1), PLENTY);
+    void progress_does_not_overtake_a_round_that_spans_tasks() {
+        WatchScript script = new WatchScript(dispatch(1000, LARGE, 1), LARGE);
         script.check("""
                 > a create k
                 a 0 created @1
@@ -130,7 +130,7 @@ class WatchLimitsTest {
 
     @Test
     void a_response_ends_with_the_revision_that_reaches_its_bytes() {
-        WatchScript script = new WatchScript(stream(new WatchLimits.Stream(10, 10, 20, PLENTY, 10)), PLENTY);
+        WatchScript script = new WatchScript(stream(new WatchLimits.Stream(10, 10, 20, LARGE, 10)), LARGE);
         script.check("""
                 > s create a
                 s 0 created @1
@@ -149,36 +149,36 @@ class WatchLimitsTest {
     }
 
     @Test
-    void a_stream_that_fills_up_between_two_responses_of_a_turn_goes_on_with_the_second() {
-        new WatchScript(stream(new WatchLimits.Stream(10, 10, 1, PLENTY, 10)), PLENTY).check("""
+    void stream_that_fills_between_two_responses_resumes_with_the_second() {
+        new WatchScript(stream(new WatchLimits.Stream(10, 10, 1, LARGE, 10)), LARGE).check("""
                 > s create a
                 s 0 created @1
-                > s room 1
+                > s allow 1
                 > hold
                 > put a 2
                 > put a 3
                 > run
                 s 0 @2 PUT a=2 c2 m2 v1
-                > s room all
+                > s allow all
                 s 0 @3 PUT a=3 c2 m3 v2
                 """);
     }
 
     @Test
-    void a_large_response_is_split_for_those_who_allow_it_and_its_parts_are_contiguous() {
-        new WatchScript(stream(new WatchLimits.Stream(10, 10, PLENTY, 40, 10)), PLENTY).check("""
+    void large_response_is_split_into_contiguous_fragments_if_allowed() {
+        new WatchScript(stream(new WatchLimits.Stream(10, 10, LARGE, 40, 10)), LARGE).check("""
                 > s create a to=z fragment
                 s 0 created @1
                 > s create a to=z
                 s 1 created @1
-                > s room 1
+                > s allow 1
                 > txn put a 2222, put b 2222, put c 2222
                 s 1 @2 PUT a=2222 c2 m2 v1; PUT b=2222 c2 m2 v1; PUT c=2222 c2 m2 v1
-                > s room 1
+                > s allow 1
                 s 0 @2 PUT a=2222 c2 m2 v1 ...
                 s 0 @2 PUT b=2222 c2 m2 v1 ...
                 s 0 @2 PUT c=2222 c2 m2 v1
-                > s room all
+                > s allow all
                 > put a 3
                 s 0 @3 PUT a=3 c2 m3 v2
                 s 1 @3 PUT a=3 c2 m3 v2
@@ -191,8 +191,8 @@ class WatchLimitsTest {
     }
 
     @Test
-    void too_many_watchers_are_refused_for_stream_and_connection() {
-        new WatchScript(stream(new WatchLimits.Stream(2, 3, PLENTY, PLENTY, 10)), PLENTY).check("""
+    void watcher_limits_apply_per_stream_and_per_connection() {
+        new WatchScript(stream(new WatchLimits.Stream(2, 3, LARGE, LARGE, 10)), LARGE).check("""
                 > s create a
                 s 0 created @1
                 > s create a
@@ -218,9 +218,9 @@ class WatchLimitsTest {
     }
 
     @Test
-    void keys_that_take_too_much_memory_are_refused_until_others_are_gone() {
+    void watchers_are_rejected_while_their_keys_exceed_the_memory_limit() {
         String key = "k".repeat(WatchScript.KEY_BYTES / 2 - 1);
-        new WatchScript(WatchLimits.DEFAULT, PLENTY).check("""
+        new WatchScript(WatchLimits.DEFAULT, LARGE).check("""
                 > s create KEY
                 s 0 created @1
                 > s create a to=KEY
@@ -240,7 +240,7 @@ class WatchLimitsTest {
 
     @Test
     void the_oldest_id_canceled_by_compaction_is_forgotten() {
-        new WatchScript(stream(new WatchLimits.Stream(10, 10, PLENTY, PLENTY, 2)), PLENTY).check("""
+        new WatchScript(stream(new WatchLimits.Stream(10, 10, LARGE, LARGE, 2)), LARGE).check("""
                 > put a 2
                 > put a 3
                 > compact 3
@@ -262,8 +262,8 @@ class WatchLimitsTest {
     }
 
     @Test
-    void a_loop_that_was_held_up_reads_what_it_missed_in_chunks_and_its_watchers_stay_synced() {
-        WatchScript script = new WatchScript(turn(4, PLENTY, 1000), 1000);
+    void stalled_shard_fetches_missed_changes_and_its_watchers_stay_synced() {
+        WatchScript script = new WatchScript(dispatch(4, LARGE, 1000), 1000);
         script.check("""
                 > s create k
                 s 0 created @1
@@ -281,7 +281,7 @@ class WatchLimitsTest {
     }
 
     @Test
-    void a_walk_that_is_overtaken_in_the_middle_of_a_revision_sees_it_again_as_a_whole() {
+    void revision_evicted_during_matching_is_matched_again_whole() {
         WatchScript script = new WatchScript(WatchLimits.DEFAULT, 2000);
         script.check("""
                 > s create a to=z
@@ -298,8 +298,8 @@ class WatchLimitsTest {
     }
 
     @Test
-    void a_chunk_for_watchers_that_are_gone_when_it_comes_is_ignored() {
-        WatchScript script = new WatchScript(turn(4, PLENTY, 1000), 1000);
+    void chunk_fetched_for_canceled_watchers_is_ignored() {
+        WatchScript script = new WatchScript(dispatch(4, LARGE, 1000), 1000);
         script.check("""
                 > s create k
                 s 0 created @1
@@ -324,8 +324,8 @@ class WatchLimitsTest {
     }
 
     @Test
-    void a_compaction_while_a_chunk_is_read_cancels_who_may_have_missed_something() {
-        WatchScript script = new WatchScript(turn(4, PLENTY, 1000), 1000);
+    void compaction_during_a_fetch_cancels_the_affected_watchers() {
+        WatchScript script = new WatchScript(dispatch(4, LARGE, 1000), 1000);
         script.check("""
                 > s create k
                 s 0 created @1
@@ -345,7 +345,7 @@ class WatchLimitsTest {
 
     @Test
     void compaction_progress_is_spread_over_tasks() {
-        WatchScript script = new WatchScript(turn(1000, PLENTY, 1), PLENTY);
+        WatchScript script = new WatchScript(dispatch(1000, LARGE, 1), LARGE);
         script.check("""
                 > a create q progress
                 a 0 created @1
@@ -356,18 +356,18 @@ class WatchLimitsTest {
                 > hold
                 """);
         script.watchable().compacting(3);
-        int told = 0;
+        int notified = 0;
         while (script.loop().runOne()) {
             int now = script.takeOutput().size();
             assertThat(now).isLessThanOrEqualTo(1);
-            told += now;
+            notified += now;
         }
-        assertThat(told).isEqualTo(2);
+        assertThat(notified).isEqualTo(2);
     }
 
     @Test
-    void compaction_progress_waits_until_the_cursor_is_there() {
-        WatchScript script = new WatchScript(turn(1, PLENTY, 10), PLENTY);
+    void compaction_progress_waits_for_the_cursor() {
+        WatchScript script = new WatchScript(dispatch(1, LARGE, 10), LARGE);
         script.check("""
                 > s create quiet progress
                 s 0 created @1

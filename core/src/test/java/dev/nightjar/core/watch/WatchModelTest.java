@@ -12,32 +12,32 @@ import org.junit.jupiter.api.Timeout;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The engine under random load; more seeds than usual: {@code -Dnightjar.seeds=10000}. */
+/** Checks the watch guarantees under random load. Use {@code -Dnightjar.seeds=10000} for more seeds. */
 class WatchModelTest {
     private static final Logger LOG = LoggerFactory.getLogger(WatchModelTest.class);
 
     @Test
-    @Timeout(value = 1, unit = TimeUnit.HOURS) // for as many seeds as are asked for
-    void all_promises_hold_under_random_load() {
+    @Timeout(value = 1, unit = TimeUnit.HOURS) // the number of seeds is configurable
+    void guarantees_hold_under_random_load() {
         long[] seeds = Seeds.some(Integer.getInteger("nightjar.seeds", 200));
-        ModelRun.Figures all = new ModelRun.Figures(0, 0, 0, 0, 0, 0, 0, 0, 0);
+        ModelRun.Coverage all = new ModelRun.Coverage(0, 0, 0, 0, 0, 0, 0, 0, 0);
         for (long seed : seeds) {
             all = all.plus(run(seed));
         }
         LOG.info("{} seeds: {}", seeds.length, all);
         if (seeds.length > 1) {
-            assertThat(all).as("the load reaches all places").matches(ModelRun.Figures::arePositive);
+            assertThat(all).as("all paths are exercised").matches(ModelRun.Coverage::isComplete);
         }
     }
 
     @Test
-    void a_seed_makes_the_same_run_again() {
+    void runs_are_deterministic() {
         assertThat(run(1)).isEqualTo(run(1));
     }
 
-    private static ModelRun.Figures run(long seed) {
+    private static ModelRun.Coverage run(long seed) {
         try {
-            return new ModelRun(seed, ModelRun.Parts.SOUND).run();
+            return new ModelRun(seed, ModelRun.Collaborators.CORRECT).run();
         } catch (AssertionError | RuntimeException e) {
             throw Seeds.failed(seed, "WatchModelTest", e);
         }

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** Bookmarks: periodic and on request. The interval is 200 ms here; with its jitter a period is at most 220 ms. */
+/** Periodic and requested progress notifications. The interval is 200 ms, or up to 220 ms with jitter. */
 class WatchProgressTest {
     private static final WatchLimits LIMITS = new WatchLimits(
             WatchLimits.DEFAULT.historyBytes(),
@@ -29,7 +29,7 @@ class WatchProgressTest {
     private final WatchScript script = new WatchScript(LIMITS, LIMITS.historyBytes());
 
     @Test
-    void an_idle_watcher_that_asked_gets_progress_each_period() {
+    void idle_progress_watcher_is_notified_each_period() {
         script.check("""
                 > s create a progress
                 s 0 created @1
@@ -45,12 +45,12 @@ class WatchProgressTest {
     }
 
     @Test
-    void a_client_that_asks_without_a_pause_keeps_nobody_from_periodic_progress() {
-        WatchLimits.Turn turn = new WatchLimits.Turn(1000, 1 << 20, 1);
+    void flood_of_requests_does_not_starve_periodic_progress() {
+        WatchLimits.Turn dispatch = new WatchLimits.Turn(1000, 1 << 20, 1);
         WatchScript busy = new WatchScript(
                 new WatchLimits(
                         LIMITS.historyBytes(),
-                        turn,
+                        dispatch,
                         LIMITS.catchUp(),
                         LIMITS.revision(),
                         LIMITS.stream(),
@@ -60,15 +60,15 @@ class WatchProgressTest {
         busy.check("""
                 > idle create a progress
                 idle 0 created @1
-                > asking create a start=100
-                asking 0 created @1
+                > requester create a start=100
+                requester 0 created @1
                 """);
         long left = TimeUnit.MILLISECONDS.toNanos(240);
         while (left > 0) {
             left = busy.timer().advance(left);
             for (int i = 0; i < 10; i++) {
-                busy.stream("asking").requestProgress();
-                busy.stream("asking").requestProgress();
+                busy.stream("requester").requestProgress();
+                busy.stream("requester").requestProgress();
                 busy.loop().runOne();
             }
         }
@@ -89,7 +89,7 @@ class WatchProgressTest {
     }
 
     @Test
-    void filtered_events_skip_nothing() {
+    void filtered_events_do_not_suppress_progress() {
         script.check("""
                 > s create a progress noput
                 s 0 created @1
@@ -126,17 +126,17 @@ class WatchProgressTest {
     }
 
     @Test
-    void a_client_that_does_not_read_gets_events_and_then_progress_when_it_does() {
+    void blocked_stream_gets_events_before_progress() {
         script.check("""
                 > s create a progress
                 s 0 created @1
                 > s create b progress
                 s 1 created @1
-                > s room 0
+                > s allow 0
                 > put a 2
                 > wait 250
                 > s progress
-                > s room all
+                > s allow all
                 s 0 @2 PUT a=2 c2 m2 v1
                 s -1 progress @2
                 s 1 progress @2
@@ -147,16 +147,16 @@ class WatchProgressTest {
     }
 
     @Test
-    void events_that_wait_for_room_come_before_answers_to_requests() {
+    void pending_events_precede_requested_progress() {
         script.check("""
                 > s create a
                 s 0 created @1
                 > s create b
                 s 1 created @1
-                > s room 0
+                > s allow 0
                 > put a 2
                 > hold
-                > s room all
+                > s allow all
                 > s progress
                 > run
                 s 0 @2 PUT a=2 c2 m2 v1
@@ -165,7 +165,7 @@ class WatchProgressTest {
     }
 
     @Test
-    void answers_for_which_there_is_no_room_come_when_the_client_has_read() {
+    void requested_progress_resumes_when_the_stream_is_writable() {
         script.check("""
                 > s create a id=1
                 s 1 created @1
@@ -175,12 +175,12 @@ class WatchProgressTest {
                 s 3 created @1
                 > s create d id=4
                 s 4 created @1
-                > s room 1
+                > s allow 1
                 > s progress
                 s 4 progress @1
                 > s progress
                 > put b 2
-                > s room all
+                > s allow all
                 s 2 @2 PUT b=2 c2 m2 v1
                 s 1 progress @2
                 s 2 progress @2
@@ -191,7 +191,7 @@ class WatchProgressTest {
     }
 
     @Test
-    void streams_that_were_opened_together_do_not_get_progress_together() {
+    void jitter_spreads_the_notifications_of_streams() {
         int streams = 50;
         for (int i = 0; i < streams; i++) {
             script.check("""
@@ -200,13 +200,13 @@ class WatchProgressTest {
                     """.formatted("s" + i));
         }
         script.check("> wait 199\n");
-        List<Integer> told = new ArrayList<>();
+        List<Integer> notified = new ArrayList<>();
         for (int millis = 200; millis <= 230; millis += 10) {
             script.elapse(10);
-            told.add(script.takeOutput().size());
+            notified.add(script.takeOutput().size());
         }
-        assertThat(told.stream().mapToInt(Integer::intValue).sum()).isEqualTo(streams);
-        assertThat(told).allMatch(count -> count < streams);
+        assertThat(notified.stream().mapToInt(Integer::intValue).sum()).isEqualTo(streams);
+        assertThat(notified).allMatch(count -> count < streams);
     }
 
     @Test
@@ -227,7 +227,7 @@ class WatchProgressTest {
     }
 
     @Test
-    void requested_progress_speaks_for_all_watchers_once() {
+    void one_response_covers_all_synced_watchers() {
         script.check("""
                 > s progress
                 > s create a
@@ -257,7 +257,7 @@ class WatchProgressTest {
     }
 
     @Test
-    void with_a_watcher_behind_those_that_are_synced_get_their_own() {
+    void synced_watchers_are_notified_individually_if_another_lags() {
         script.check("""
                 > put b 2
                 > s create quiet id=11
@@ -284,7 +284,7 @@ class WatchProgressTest {
     }
 
     @Test
-    void a_watcher_that_is_dead_by_compaction_does_not_hold_back_the_others() {
+    void watcher_canceled_by_compaction_does_not_block_progress() {
         script.check("""
                 > put a 2
                 > put a 3
@@ -301,7 +301,7 @@ class WatchProgressTest {
     }
 
     @Test
-    void a_long_replay_has_no_progress_in_between_and_its_headers_tell_the_store_revision() {
+    void long_replay_has_no_progress_and_reports_the_store_revision() {
         script.puts(1001, revision -> "foo");
         script.check("""
                 > s create other

@@ -22,21 +22,23 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs a script against one shard and compares with what the script says its streams receive. Lines that begin with
- * {@code >} are commands, the others what comes of them. All queues run dry after each command unless {@code hold}.
+ * Runs a script against one shard. Lines that start with {@code >} are commands; the others are the expected responses.
+ * All queued tasks run after each command, unless {@code hold} is in effect.
  *
  * <pre>
- *   > put KEY VALUE              > STREAM create KEY [to=END] [start=N] [id=N] [noput] [nodelete] [prev] [progress]
- *   > del KEY                    > STREAM cancel ID
- *   > txn put K V, del K, ...    > STREAM progress      > STREAM parts yes|no   whether it prefers long messages so
- *   > delrange FROM TO           > STREAM room N        takes N more responses with events; "room all"
- *   > compact N [drop]           > STREAM close
- *   > omit N                     N - current puts to the key "many" that were too many to be listed
- *   > wait MILLIS                > hold / > run         queue tasks / run them
+ *   put KEY VALUE, del KEY, delrange FROM TO, txn put K V, del K, ...
+ *   compact N [drop]      "drop" also removes the obsolete records
+ *   omit N                puts "many" up to revision N, bypassing the in-memory history
+ *   wait MILLIS           advances the clock
+ *   hold, run             stops and resumes running tasks
+ *   STREAM create KEY [to=END] [start=N] [id=N] [noput] [nodelete] [prev] [progress] [fragment]
+ *   STREAM cancel ID, STREAM progress, STREAM close
+ *   STREAM allow N|all    the stream accepts N more responses
+ *   STREAM chunks yes|no  whether the sink prefers chunked responses
  * </pre>
  */
 final class WatchScript {
-    /** What the keys of all watchers may hold. */
+    /** The memory limit for the keys of all watchers. */
     static final int KEY_BYTES = 1 << 20;
 
     private final MemoryStore store = new MemoryStore();
@@ -44,7 +46,7 @@ final class WatchScript {
     private final TaskQueue reader = new TaskQueue();
     private final ManualTimer timer = new ManualTimer(loop);
     private final Counters counters = new Counters();
-    private final OvertakenHistory history;
+    private final InterceptingHistory history;
     private final WatchableStore watchable;
     private final WatchShard shard;
     private final WatcherQuota quota;
@@ -58,13 +60,13 @@ final class WatchScript {
     }
 
     WatchScript(WatchLimits limits, long historyBytes) {
-        history = new OvertakenHistory(historyBytes, store.publishedRevision());
+        history = new InterceptingHistory(historyBytes, store.publishedRevision());
         watchable = new WatchableStore(store, limits, counters, history, new WatcherMemory(KEY_BYTES, 0));
         shard = watchable.openShard(new WatchEnvironment(loop, reader, timer, timer::now, new Random(1)));
         quota = new WatcherQuota(limits.stream().watchersPerConnection());
     }
 
-    /** Compares the script with what really happens. */
+    /** Runs a script and asserts that it produces the responses that it lists. */
     void check(String script) {
         for (String line : script.lines().toList()) {
             if (line.startsWith(">")) {
@@ -94,7 +96,7 @@ final class WatchScript {
         return shard;
     }
 
-    OvertakenHistory history() {
+    InterceptingHistory history() {
         return history;
     }
 
@@ -127,7 +129,7 @@ final class WatchScript {
         });
     }
 
-    /** Writes transactions without running anything; the values are the revisions. */
+    /** Writes puts without running any task. Each value is its revision. */
     void puts(int count, UnaryOperator<String> key) {
         for (int i = 0; i < count; i++) {
             String revision = Long.toString(store.publishedRevision() + 1);
@@ -135,7 +137,7 @@ final class WatchScript {
         }
     }
 
-    /** Forgets what was written so far and returns it. */
+    /** Returns and clears the recorded responses. */
     List<String> takeOutput() {
         List<String> taken = List.copyOf(output);
         output.clear();
@@ -146,7 +148,7 @@ final class WatchScript {
         boolean ran = true;
         for (int tasks = 0; ran; tasks++) {
             ran = loop.runOne() || reader.runOne();
-            assertThat(tasks).as("tasks without an end").isLessThan(1_000_000);
+            assertThat(tasks).as("tasks run").isLessThan(1_000_000);
         }
     }
 
@@ -231,13 +233,13 @@ final class WatchScript {
                 streams.remove(name);
                 sinks.remove(name);
             }
-            case "room" -> {
-                int room = words[1].equals("all") ? Transcript.UNLIMITED : Integer.parseInt(words[1]);
-                if (sink(name).room(room)) {
+            case "allow" -> {
+                int capacity = words[1].equals("all") ? Transcript.UNLIMITED : Integer.parseInt(words[1]);
+                if (sink(name).capacity(capacity)) {
                     stream.writable();
                 }
             }
-            case "parts" -> sink(name).preferParts(words[1].equals("yes"));
+            case "chunks" -> sink(name).preferChunks(words[1].equals("yes"));
             default -> throw new IllegalArgumentException(words[0]);
         }
     }

@@ -13,11 +13,11 @@ import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatchOptions;
 import org.junit.jupiter.api.Test;
 
-/** Streams that do not take what there is for them: victims, and their way back. */
+/** Backpressure: how watchers become victims and recover. */
 class WatchSlowStreamTest {
     private final WatchScript script = new WatchScript();
 
-    /** Room for the latest few changes only. */
+    /** Returns a script whose in-memory history holds only a few changes. */
     private static WatchScript withHistoryOf(int changes) {
         return new WatchScript(WatchLimits.DEFAULT, historyOf(changes));
     }
@@ -27,16 +27,16 @@ class WatchSlowStreamTest {
     }
 
     @Test
-    void a_victim_goes_on_where_it_stopped_and_is_synced_again() {
+    void victim_resumes_where_it_stopped_and_is_synced_again() {
         script.check("""
                 > s create foo
                 s 0 created @1
-                > s room 1
+                > s allow 1
                 > put foo 2
                 s 0 @2 PUT foo=2 c2 m2 v1
                 > put foo 3
                 > put foo 4
-                > s room all
+                > s allow all
                 s 0 @4 PUT foo=3 c2 m3 v2; PUT foo=4 c2 m4 v3
                 > put foo 5
                 s 0 @5 PUT foo=5 c2 m5 v4
@@ -45,7 +45,7 @@ class WatchSlowStreamTest {
     }
 
     @Test
-    void only_watchers_with_something_to_get_are_victims() {
+    void only_watchers_with_pending_events_become_victims() {
         script.check("""
                 > s create a
                 s 0 created @1
@@ -53,13 +53,13 @@ class WatchSlowStreamTest {
                 s 1 created @1
                 > t create a
                 t 0 created @1
-                > s room 0
+                > s allow 0
                 > put a 2
                 t 0 @2 PUT a=2 c2 m2 v1
                 """);
         assertThat(script.counters().states()).isEqualTo("2/0/1");
         script.check("""
-                > s room all
+                > s allow all
                 s 0 @2 PUT a=2 c2 m2 v1
                 """);
         assertThat(script.counters().states()).isEqualTo("3/0/0");
@@ -70,7 +70,7 @@ class WatchSlowStreamTest {
         script.check("""
                 > s create a noput
                 s 0 created @1
-                > s room 0
+                > s allow 0
                 > put a 2
                 > put a 3
                 """);
@@ -78,43 +78,43 @@ class WatchSlowStreamTest {
     }
 
     @Test
-    void several_watchers_of_a_stream_that_takes_one_response_at_a_time_get_all_events_once() {
+    void watchers_of_a_very_slow_stream_get_each_event_once() {
         script.check("""
                 > s create a
                 s 0 created @1
                 > s create - to=\\x00
                 s 1 created @1
-                > s room 1
+                > s allow 1
                 > put a 2
                 s 0 @2 PUT a=2 c2 m2 v1
                 > put a 3
-                > s room 1
+                > s allow 1
                 s 1 @3 PUT a=2 c2 m2 v1; PUT a=3 c2 m3 v2
                 > put b 4
-                > s room 1
+                > s allow 1
                 s 0 @4 PUT a=3 c2 m3 v2
-                > s room 1
+                > s allow 1
                 s 1 @4 PUT b=4 c4 m4 v1
-                > s room 1
+                > s allow 1
                 > put a 5
                 s 0 @5 PUT a=5 c2 m5 v3
-                > s room all
+                > s allow all
                 s 1 @5 PUT a=5 c2 m5 v3
                 """);
     }
 
     @Test
-    void a_victim_whose_next_revision_left_the_recent_history_is_caught_up_from_the_store() {
+    void victim_catches_up_from_the_store_after_eviction() {
         WatchScript small = withHistoryOf(2);
         small.check("""
                 > s create foo
                 s 0 created @1
-                > s room 0
+                > s allow 0
                 > put foo 2
                 > put foo 3
                 > put foo 4
                 > put foo 5
-                > s room all
+                > s allow all
                 s 0 @5 PUT foo=2 c2 m2 v1; PUT foo=3 c2 m3 v2; PUT foo=4 c2 m4 v3; PUT foo=5 c2 m5 v4
                 > put foo 6
                 s 0 @6 PUT foo=6 c2 m6 v5
@@ -123,7 +123,7 @@ class WatchSlowStreamTest {
     }
 
     @Test
-    void a_victim_needs_nothing_from_before_it_stopped() {
+    void victim_does_not_need_history_before_its_first_pending_event() {
         WatchScript small = withHistoryOf(2);
         small.check("""
                 > s create foo
@@ -133,42 +133,42 @@ class WatchSlowStreamTest {
                 > put other 4
                 > put other 5
                 > compact 5 drop
-                > s room 0
+                > s allow 0
                 > put foo 6
-                > s room all
+                > s allow all
                 s 0 @6 PUT foo=6 c6 m6 v1
                 """);
         assertThat(small.store().scans()).isZero();
     }
 
     @Test
-    void a_victim_overtaken_by_compaction_gets_what_it_lacks_if_it_reads_within_ten_seconds() {
+    void victim_survives_a_compaction_for_ten_seconds() {
         withHistoryOf(2).check("""
                 > s create foo
                 s 0 created @1
-                > s room 0
+                > s allow 0
                 > put foo 2
                 > put foo 3
                 > put foo 4
                 > compact 4 drop
                 > wait 9900
-                > s room all
+                > s allow all
                 s 0 @4 PUT foo=2 c2 m2 v1; PUT foo=3 c2 m3 v2; PUT foo=4 c2 m4 v3
                 """);
     }
 
     @Test
-    void one_within_the_recent_history_keeps_its_previous_values_beside_one_that_was_overtaken() {
-        WatchLimits usual = WatchLimits.DEFAULT;
-        WatchLimits readBehind = new WatchLimits(
-                usual.historyBytes(),
-                usual.turn(),
+    void prev_kv_watcher_served_from_memory_does_not_join_a_compacted_scan() {
+        WatchLimits defaults = WatchLimits.DEFAULT;
+        WatchLimits offLoopCatchUp = new WatchLimits(
+                defaults.historyBytes(),
+                defaults.dispatch(),
                 new WatchLimits.CatchUp(10_000, 1 << 20, 2000, 1),
-                usual.revision(),
-                usual.stream(),
-                usual.progressInterval(),
+                defaults.revision(),
+                defaults.stream(),
+                defaults.progressInterval(),
                 WatchLimits.DEFAULT.maxThrottleDelay());
-        new WatchScript(readBehind, historyOf(3)).check("""
+        new WatchScript(offLoopCatchUp, historyOf(3)).check("""
                 > s create k prev
                 s 0 created @1
                 > put k 2
@@ -194,11 +194,11 @@ class WatchSlowStreamTest {
     }
 
     @Test
-    void else_it_gets_what_was_sent_then_one_cancel_and_nothing_after_it() {
+    void victim_is_canceled_once_after_the_grace_period() {
         withHistoryOf(2).check("""
                 > s create foo
                 s 0 created @1
-                > s room 1
+                > s allow 1
                 > put foo 2
                 s 0 @2 PUT foo=2 c2 m2 v1
                 > put foo 3
@@ -207,7 +207,7 @@ class WatchSlowStreamTest {
                 > put foo 6
                 > compact 6 drop
                 > wait 10100
-                > s room all
+                > s allow all
                 s 0 canceled @0 compact_revision 6
                 > put foo 7
                 > s cancel 0
@@ -217,16 +217,16 @@ class WatchSlowStreamTest {
     }
 
     @Test
-    void a_victim_within_the_recent_history_misses_nothing_though_it_is_compacted() {
+    void victim_served_from_memory_survives_a_compaction() {
         script.check("""
                 > put x 2
                 > s create x prev
                 s 0 created @2
-                > s room 0
+                > s allow 0
                 > del x
                 > put y 4
                 > compact 4
-                > s room all
+                > s allow all
                 s 0 @4 DELETE x m3 was x=2 c2 m2 v1
                 > put x 5
                 s 0 @5 PUT x=5 c5 m5 v1
@@ -238,13 +238,13 @@ class WatchSlowStreamTest {
         script.check("""
                 > s create foo
                 s 0 created @1
-                > s room 0
+                > s allow 0
                 > put foo 2
                 > s cancel 0
                 s 0 canceled @2
                 > s create foo id=5
                 s 5 created @2
-                > s room all
+                > s allow all
                 > put foo 3
                 s 5 @3 PUT foo=3 c2 m3 v2
                 """);
@@ -252,7 +252,7 @@ class WatchSlowStreamTest {
     }
 
     @Test
-    void a_stream_that_fills_up_while_it_is_caught_up_goes_on_later_without_gap_or_repeat() {
+    void backpressure_during_catch_up_causes_no_gap_or_duplicate() {
         WatchScript small = withHistoryOf(2);
         small.puts(6, revision -> "foo");
         small.check("""
@@ -263,18 +263,18 @@ class WatchSlowStreamTest {
                 s 1 created @7
                 > s create foo start=4
                 s 2 created @7
-                > s room 1
+                > s allow 1
                 > run
                 s 1 @7 PUT foo=6 c2 m6 v5; PUT foo=7 c2 m7 v6
-                > s room 1
+                > s allow 1
                 s 0 @7 PUT foo=2 c2 m2 v1; PUT foo=3 c2 m3 v2; PUT foo=4 c2 m4 v3; PUT foo=5 c2 m5 v4; PUT foo=6 c2 m6 v5; PUT foo=7 c2 m7 v6
-                > s room 1
+                > s allow 1
                 s 2 @7 PUT foo=4 c2 m4 v3; PUT foo=5 c2 m5 v4; PUT foo=6 c2 m6 v5; PUT foo=7 c2 m7 v6
                 """);
     }
 
     @Test
-    void more_victims_than_are_taken_up_at_a_time_all_come_back() {
+    void victims_beyond_the_step_limit_are_all_resumed() {
         int watchers = SyncVictimsLoop.MAX_VICTIMS_PER_STEP * 2 + 1;
         WatchStream stream = script.stream("s");
         for (int i = 0; i < watchers; i++) {
@@ -282,13 +282,13 @@ class WatchSlowStreamTest {
                     new byte[] {'a'}, new byte[0], 0, 0, new WatchOptions(false, false, false, false, false)));
         }
         script.run();
-        script.sink("s").room(0);
+        script.sink("s").capacity(0);
         script.puts(1, revision -> "a");
         script.run();
         assertThat(script.counters().states()).isEqualTo("0/0/" + watchers);
         script.takeOutput();
 
-        script.sink("s").room(Transcript.UNLIMITED);
+        script.sink("s").capacity(Transcript.UNLIMITED);
         stream.writable();
         script.run();
 
@@ -297,14 +297,14 @@ class WatchSlowStreamTest {
     }
 
     @Test
-    void a_sink_that_throws_costs_its_own_stream_only() {
+    void exception_from_a_sink_fails_only_its_stream() {
         script.check("""
                 > s create foo
                 s 0 created @1
                 > t create foo
                 t 0 created @1
                 """);
-        script.sink("s").breakDown(new IllegalStateException("broken pipe"));
+        script.sink("s").failWith(new IllegalStateException("broken pipe"));
         script.check("""
                 > put foo 2
                 t 0 @2 PUT foo=2 c2 m2 v1
@@ -328,7 +328,7 @@ class WatchSlowStreamTest {
                 s 1 created @1
                 > t create foo
                 t 0 created @1
-                > s room 1
+                > s allow 1
                 """);
         script.sink("s").onEvents(script.stream("s")::close);
         script.check("""
@@ -352,7 +352,7 @@ class WatchSlowStreamTest {
                 s 0 created @7
                 > s create foo start=2
                 s 1 created @7
-                > s room 1
+                > s allow 1
                 > run
                 s 0 @7 PUT foo=2 c2 m2 v1; PUT foo=3 c2 m3 v2; PUT foo=4 c2 m4 v3; PUT foo=5 c2 m5 v4; PUT foo=6 c2 m6 v5; PUT foo=7 c2 m7 v6
                 """);
@@ -360,16 +360,16 @@ class WatchSlowStreamTest {
     }
 
     @Test
-    void a_sink_may_say_that_it_is_writable_while_it_is_written_to() {
+    void sink_may_signal_writability_from_inside_a_write() {
         script.check("""
                 > s create foo
                 s 0 created @1
                 > s create foo
                 s 1 created @1
-                > s room 1
+                > s allow 1
                 """);
         script.sink("s").onEvents(() -> {
-            if (script.sink("s").room(1)) {
+            if (script.sink("s").capacity(1)) {
                 script.stream("s").writable();
             }
         });

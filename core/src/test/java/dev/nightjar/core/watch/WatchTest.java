@@ -6,12 +6,12 @@ package dev.nightjar.core.watch;
 
 import org.junit.jupiter.api.Test;
 
-/** Which events a client of one shard sees, as transcripts. Revisions count from a fresh store, which is at 1. */
+/** The events that a client receives. A new store is at revision 1. */
 class WatchTest {
     private final WatchScript script = new WatchScript();
 
     @Test
-    void a_watcher_from_now_gets_what_is_written_after_it() {
+    void watcher_without_a_start_revision_gets_only_later_writes() {
         script.check("""
                 > put foo old
                 > s create foo
@@ -33,7 +33,7 @@ class WatchTest {
     }
 
     @Test
-    void an_empty_value_is_a_put_and_a_delete_of_nothing_is_nothing() {
+    void empty_value_is_a_put_and_deleting_a_missing_key_has_no_event() {
         script.check("""
                 > s create foo
                 s 0 created @1
@@ -94,7 +94,7 @@ class WatchTest {
     }
 
     @Test
-    void a_start_in_the_future_waits_for_exactly_its_revision() {
+    void watcher_with_a_future_start_waits_for_that_revision() {
         script.check("""
                 > s create foo start=10
                 s 0 created @1
@@ -149,7 +149,7 @@ class WatchTest {
     }
 
     @Test
-    void revisions_of_one_turn_share_a_response_whose_header_is_the_last_of_them() {
+    void revisions_of_one_round_share_a_response_with_the_last_as_header() {
         script.check("""
                 > s create a to=c
                 s 0 created @1
@@ -166,7 +166,7 @@ class WatchTest {
     }
 
     @Test
-    void what_is_written_before_the_create_is_not_for_a_watcher_from_now_even_if_the_loop_has_not_seen_it() {
+    void watcher_without_a_start_revision_skips_earlier_writes_not_yet_dispatched() {
         script.check("""
                 > s create other
                 s 0 created @1
@@ -203,7 +203,7 @@ class WatchTest {
     }
 
     @Test
-    void previous_values_come_with_updates_and_deletes_for_those_who_asked() {
+    void updates_and_deletes_carry_previous_values_if_requested() {
         script.check("""
                 > s create x prev
                 s 0 created @1

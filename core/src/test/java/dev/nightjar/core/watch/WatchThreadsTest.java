@@ -30,7 +30,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** A writer, two loops and a reader, each a real thread, over a recent history that is always too short. */
+/** Runs a writer, two event loops and a history reader on real threads, with a very small in-memory history. */
 class WatchThreadsTest {
     private static final long REVISIONS = 120_000;
     private static final int HISTORY_BYTES = 12_000;
@@ -47,14 +47,14 @@ class WatchThreadsTest {
         reader.shutdownNow();
     }
 
-    /** How soon a client that is full takes more; the stopped one waits for the writer to end. */
-    private enum Pace {
+    /** How soon a blocked client reads again. A stopped one waits until the writer has finished. */
+    private enum Speed {
         FAST,
         SLOW,
         STOPPED
     }
 
-    /** Keeps what a task throws, and lets nobody wait for what will not come. */
+    /** Records task failures and releases the latch, so that the test fails without a timeout. */
     private Executor guarded(Executor executor, CountDownLatch done) {
         return task -> executor.execute(() -> {
             try {
@@ -68,29 +68,32 @@ class WatchThreadsTest {
         });
     }
 
-    /** Checks the sequence of each watcher, stalls at random, and takes up again what was compacted. Loop only. */
-    private final class Client implements ShortResponses {
+    /**
+     * Checks each watcher's event sequence, stalls at random, and recreates compacted watchers. Confined to its event
+     * loop.
+     */
+    private final class Client implements UnchunkedSink {
         private final Executor loop;
         private final Random random;
-        private final Pace pace;
+        private final Speed speed;
         private final CountDownLatch done;
         private final Map<Long, Long> nextRevisions = new HashMap<>();
         private final Set<Long> live = new HashSet<>();
         private final WatchStream stream;
-        private int room = 10;
+        private int capacity = 10;
         private boolean stalled;
         private int cancels;
 
-        Client(WatchShard shard, Executor loop, Random random, Pace pace, CountDownLatch done) {
+        Client(WatchShard shard, Executor loop, Random random, Speed speed, CountDownLatch done) {
             this.loop = loop;
             this.random = random;
-            this.pace = pace;
+            this.speed = speed;
             this.done = done;
             stream = shard.openStream(this, new WatcherQuota(1000));
         }
 
         void watch(long key) {
-            long start = key + SequenceStore.KEYS; // the first revision of that key above 1
+            long start = key + SequenceStore.KEYS; // the key's first revision above 1
             nextRevisions.put(key, start);
             create(key, start);
         }
@@ -106,7 +109,7 @@ class WatchThreadsTest {
 
         @Override
         public boolean isWritable() {
-            if (room > 0) {
+            if (capacity > 0) {
                 return true;
             }
             if (!stalled) {
@@ -117,7 +120,7 @@ class WatchThreadsTest {
         }
 
         private void resume() {
-            boolean stays = switch (pace) {
+            boolean stays = switch (speed) {
                 case FAST -> false;
                 case SLOW -> random.nextInt(50) != 0;
                 case STOPPED -> true;
@@ -127,7 +130,7 @@ class WatchThreadsTest {
                 return;
             }
             stalled = false;
-            room = 1 + random.nextInt(100);
+            capacity = 1 + random.nextInt(100);
             stream.writable();
         }
 
@@ -148,7 +151,7 @@ class WatchThreadsTest {
 
         @Override
         public void canceled(long watchId, long revision) {
-            throw new AssertionError("nobody canceled " + watchId);
+            throw new AssertionError("unexpected cancel of " + watchId);
         }
 
         @Override
@@ -173,7 +176,7 @@ class WatchThreadsTest {
 
         @Override
         public void events(long watchId, long headerRevision, EventBatch batch, boolean fragment) {
-            room--;
+            capacity--;
             long next = nextRevisions.getOrDefault(watchId, 0L);
             for (int i = 0; i < batch.size(); i++) {
                 Change change = batch.change(i);
@@ -192,7 +195,7 @@ class WatchThreadsTest {
 
         @Override
         public void flush() {
-            // progress and events must not overtake each other; asking now and then would show it
+            // Occasional requests check that progress never overtakes events.
             if (random.nextInt(100) == 0) {
                 loop.execute(stream::requestProgress);
             }
@@ -205,9 +208,9 @@ class WatchThreadsTest {
     }
 
     @Test
-    void every_watcher_gets_its_whole_sequence_whatever_the_threads_do() throws InterruptedException {
+    void every_watcher_gets_its_whole_sequence_with_real_threads() throws InterruptedException {
         long seed = Seeds.some(2)[0];
-        int perShard = Pace.values().length;
+        int perShard = Speed.values().length;
         CountDownLatch done = new CountDownLatch(loops.size() * perShard * (SequenceStore.KEYS - 1));
         WatchableStore watchable = new WatchableStore(
                 store,
@@ -226,7 +229,7 @@ class WatchThreadsTest {
                     new WatchEnvironment(loop, guarded(reader, done), timer, System::nanoTime, new Random(seed)));
             loop.execute(() -> {
                 for (int i = 0; i < perShard; i++) {
-                    Client client = new Client(shard, loop, new Random(seed + i), Pace.values()[i], done);
+                    Client client = new Client(shard, loop, new Random(seed + i), Speed.values()[i], done);
                     for (int key = 1; key < SequenceStore.KEYS; key++) {
                         client.watch(key);
                     }
@@ -242,7 +245,7 @@ class WatchThreadsTest {
             watchable.append(SequenceStore.changes(revision));
             store.publish(revision);
             watchable.wake();
-            if (revision % 8_000 == 0) { // so often that a loop cannot keep what was before all of them
+            if (revision % 8_000 == 0) { // more compactions than a shard can pin
                 watchable.compacting(revision - 5000);
                 store.compact(revision - 5000);
             }
@@ -253,7 +256,7 @@ class WatchThreadsTest {
         }
         synchronized (clients) {
             assertThat(clients)
-                    .filteredOn(client -> client.pace == Pace.STOPPED)
+                    .filteredOn(client -> client.speed == Speed.STOPPED)
                     .allMatch(client -> client.cancels > 0);
         }
     }

@@ -13,9 +13,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The shard rests after it has served many, and what comes meanwhile is served together. */
+/** Throttling of dispatch rounds and catch-up under write load. */
 class WatchThrottleTest {
-    /** Each response holds one revision, and all that is not new is read from the store. */
+    /** One revision per response, no inline catch-up, and a maximum delay of 20 ms. */
     private static final WatchLimits SHORT_RESPONSES = new WatchLimits(
             WatchLimits.DEFAULT.historyBytes(),
             WatchLimits.Turn.DEFAULT,
@@ -27,7 +27,7 @@ class WatchThrottleTest {
 
     private final WatchScript script = new WatchScript();
 
-    /** From now on each response to the stream takes so many milliseconds of the loop's time. */
+    /** Makes each response take this many milliseconds on the event loop. */
     private void responsesTake(long millis) {
         responsesTake(millis, script);
     }
@@ -37,7 +37,7 @@ class WatchThrottleTest {
     }
 
     @Test
-    void changes_made_while_the_shard_rests_come_in_one_response() {
+    void changes_during_the_delay_are_batched_into_one_response() {
         responsesTake(3);
         script.check("""
                 > s create a
@@ -54,7 +54,7 @@ class WatchThrottleTest {
     }
 
     @Test
-    void as_long_as_the_turns_take_less_than_half_of_the_time_nobody_waits() {
+    void no_delay_while_rounds_take_less_than_half_of_the_time() {
         responsesTake(3);
         script.check("""
                 > s create a
@@ -72,7 +72,7 @@ class WatchThrottleTest {
     }
 
     @Test
-    void after_a_time_without_changes_nobody_waits() {
+    void no_delay_after_an_idle_period() {
         responsesTake(3);
         script.check("""
                 > s create a
@@ -86,7 +86,7 @@ class WatchThrottleTest {
     }
 
     @Test
-    void no_rest_is_longer_than_five_milliseconds_however_long_the_work() {
+    void delay_is_capped_at_five_milliseconds() {
         responsesTake(100);
         script.check("""
                 > s create a
@@ -121,7 +121,7 @@ class WatchThrottleTest {
     }
 
     @Test
-    void writers_get_their_turn_between_two_responses_to_one_watcher_that_catches_up() {
+    void catch_up_is_delayed_between_responses_during_writes() {
         WatchScript past = new WatchScript(SHORT_RESPONSES, 1);
         responsesTake(1, past);
         past.check("""
@@ -138,11 +138,11 @@ class WatchThrottleTest {
                 > wait 6
                 s 0 @4 PUT a=4 c2 m4 v3
                 """);
-        assertThat(past.store().scans()).as("what is left is kept meanwhile").isEqualTo(1);
+        assertThat(past.store().scans()).as("the pass is not repeated").isEqualTo(1);
     }
 
     @Test
-    void previous_values_are_never_missing_if_a_compaction_comes_between_two_responses() {
+    void compaction_between_two_responses_cancels_a_prev_kv_watcher() {
         WatchScript past = new WatchScript(SHORT_RESPONSES, 1);
         responsesTake(1, past);
         past.check("""
@@ -161,7 +161,7 @@ class WatchThrottleTest {
     }
 
     @Test
-    void work_of_microseconds_is_followed_by_no_rest() {
+    void very_short_round_is_not_followed_by_a_delay() {
         script.sink("s").onEvents(() -> script.timer().work(EventNotifier.MIN_THROTTLED_ROUND_NANOS - 1));
         script.check("""
                 > s create a
@@ -175,7 +175,7 @@ class WatchThrottleTest {
     }
 
     @Test
-    void a_progress_request_does_not_wait_for_the_end_of_the_rest() {
+    void progress_request_skips_the_delay() {
         responsesTake(3);
         script.check("""
                 > s create a
@@ -190,7 +190,7 @@ class WatchThrottleTest {
     }
 
     @Test
-    void one_alarm_is_set_however_often_the_resting_shard_is_woken() {
+    void repeated_wakeups_during_the_delay_set_one_timer() {
         responsesTake(3);
         script.check("""
                 > s create a
@@ -201,8 +201,6 @@ class WatchThrottleTest {
                 > put a 4
                 > put a 5
                 """);
-        assertThat(script.timer().pending())
-                .as("progress and the end of the rest")
-                .isEqualTo(2);
+        assertThat(script.timer().pending()).as("progress and throttle timers").isEqualTo(2);
     }
 }

@@ -35,7 +35,7 @@ public final class HistoryScan<W> extends CatchUpPass<W> {
                 history,
                 limits,
                 hashSeed,
-                inline ? limits.turn().changes() : limits.catchUp().changes());
+                inline ? limits.dispatch().changes() : limits.catchUp().changes());
         this.fromRevision = fromRevision;
         this.inline = inline;
         endRevision = fromRevision;

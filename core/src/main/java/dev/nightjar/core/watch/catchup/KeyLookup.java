@@ -47,7 +47,7 @@ public final class KeyLookup<W> extends CatchUpPass<W> {
         long from = range.minRevision();
         visitedRevision = 0;
         long end = history.store()
-                .scanKeys(range.key(), range.firstBehind(), from, publishedRevision, change -> visit(range, change));
+                .scanKeys(range.key(), range.upperBound(), from, publishedRevision, change -> visit(range, change));
         if (end == ChangeSource.MANY) {
             denseRanges.add(range);
         } else if (end > from) {

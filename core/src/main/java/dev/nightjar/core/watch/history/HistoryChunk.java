@@ -38,7 +38,7 @@ public final class HistoryChunk {
         this.source = source;
         this.from = from;
         this.to = to;
-        this.limits = limits.turn();
+        this.limits = limits.dispatch();
         revisionLimits = limits.revision();
         end = from;
     }

@@ -57,7 +57,7 @@ final class IntervalTree<M extends WatchedRange.Member<M>> {
     WatchedRange<M> insert(WatchedRange<M> range) {
         Node<M> node = root;
         while (node != null) {
-            int order = range.compareWithin(node.range);
+            int order = range.compareToSameKind(node.range);
             if (order == 0) {
                 return node.range;
             }
@@ -86,7 +86,7 @@ final class IntervalTree<M extends WatchedRange.Member<M>> {
         if (node == null) {
             return added;
         }
-        if (added.range.compareWithin(node.range) < 0) {
+        if (added.range.compareToSameKind(node.range) < 0) {
             Node<M> left = insert(node.left, added);
             node.left = left;
             return left.priority > node.priority ? rotateRight(node, left) : node.update();
@@ -101,7 +101,7 @@ final class IntervalTree<M extends WatchedRange.Member<M>> {
         if (node == null) {
             throw new IllegalStateException("range is not in the tree");
         }
-        int order = range.compareWithin(node.range);
+        int order = range.compareToSameKind(node.range);
         if (order == 0) {
             return merge(node.left, node.right);
         }

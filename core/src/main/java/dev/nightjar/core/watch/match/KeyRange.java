@@ -93,7 +93,7 @@ public class KeyRange {
     }
 
     /** Returns the smallest key above the range, or null if the range is open-ended. */
-    public final byte @Nullable [] firstBehind() {
+    public final byte @Nullable [] upperBound() {
         return switch (kind) {
             case SINGLE -> Arrays.copyOf(key, key.length + 1);
             case PREFIX -> prefixEnd(key);
@@ -103,7 +103,7 @@ public class KeyRange {
     }
 
     /** Returns the total length of the retained arrays. */
-    public final int heldBytes() {
+    public final int retainedBytes() {
         return key.length + end.length;
     }
 
@@ -118,7 +118,7 @@ public class KeyRange {
     }
 
     /** Orders ranges of the same kind by key, then by end. */
-    final int compareWithin(KeyRange other) {
+    final int compareToSameKind(KeyRange other) {
         int byKey = Arrays.compareUnsigned(key, other.key);
         return byKey != 0 ? byKey : Arrays.compareUnsigned(end, other.end);
     }

@@ -36,23 +36,23 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
         while (range.key.length > node.depth) {
             int index = node.find(range.key[node.depth]);
             if (index < 0) {
-                node.insertElement(index, range.key[node.depth], range);
+                node.insertChild(index, range.key[node.depth], range);
                 return range;
             }
-            Object element = node.element(index);
-            byte[] path = pathOf(element);
-            int depth = depthOf(element);
-            int common = common(range.key, path, node.depth, Math.min(depth, range.key.length));
-            if (common == depth && element instanceof Node<?>) {
-                node = asNode(element);
+            Object child = node.child(index);
+            byte[] path = pathOf(child);
+            int depth = depthOf(child);
+            int commonLength = commonLength(range.key, path, node.depth, Math.min(depth, range.key.length));
+            if (commonLength == depth && child instanceof Node<?>) {
+                node = asNode(child);
                 continue;
             }
-            if (common == depth && common == range.key.length) {
-                return asRange(element);
+            if (commonLength == depth && commonLength == range.key.length) {
+                return asRange(child);
             }
-            Node<M> split = new Node<>(shared(path, common), common);
-            split.attach(element, path, depth);
-            node.replaceElement(index, split);
+            Node<M> split = new Node<>(pathFor(path, commonLength), commonLength);
+            split.attach(child, path, depth);
+            node.replaceChild(index, split);
             split.attach(range, range.key, range.key.length);
             return range;
         }
@@ -70,15 +70,15 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
             if (index < 0) {
                 return;
             }
-            Object element = node.element(index);
-            if (element instanceof WatchedRange<?>) {
-                WatchedRange<M> range = asRange(element);
+            Object child = node.child(index);
+            if (child instanceof WatchedRange<?>) {
+                WatchedRange<M> range = asRange(child);
                 if (range.contains(key)) {
                     visitor.accept(range);
                 }
                 return;
             }
-            Node<M> next = asNode(element);
+            Node<M> next = asNode(child);
             if (key.length < next.depth
                     || !Arrays.equals(key, node.depth, next.depth, next.path, node.depth, next.depth)) {
                 return;
@@ -98,17 +98,17 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
             if (index < 0) {
                 throw new IllegalStateException("range is not in the tree");
             }
-            Object element = node.element(index);
-            if (element == range) {
-                node.removeElement(index);
+            Object child = node.child(index);
+            if (child == range) {
+                node.removeChild(index);
                 collapse(parent, node);
                 return;
             }
-            if (!(element instanceof Node<?>)) {
+            if (!(child instanceof Node<?>)) {
                 throw new IllegalStateException("range is not in the tree");
             }
             parent = node;
-            node = asNode(element);
+            node = asNode(child);
         }
         if (node.range != range) {
             throw new IllegalStateException("range is not in the tree");
@@ -118,7 +118,7 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
     }
 
     boolean isEmpty() {
-        return root.elementCount() == 0;
+        return root.childCount() == 0;
     }
 
     /** Replaces a node that has only one item left by that item. */
@@ -126,13 +126,13 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
         if (node == root) {
             return;
         }
-        Object last = node.onlyElement();
+        Object last = node.onlyItem();
         if (last != null) {
-            parent.replaceElement(parent.find(node.path[parent.depth]), last);
+            parent.replaceChild(parent.find(node.path[parent.depth]), last);
         }
     }
 
-    private static int common(byte[] a, byte[] b, int from, int to) {
+    private static int commonLength(byte[] a, byte[] b, int from, int to) {
         int mismatch = Arrays.mismatch(a, from, to, b, from, to);
         return mismatch < 0 ? to : from + mismatch;
     }
@@ -141,26 +141,26 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
      * Returns the array for a node's path: shared with the key, unless that could retain much of a long key after its
      * removal.
      */
-    private static byte[] shared(byte[] path, int depth) {
+    private static byte[] pathFor(byte[] path, int depth) {
         return path.length > 2 * depth + MAX_EXCESS_BYTES ? Arrays.copyOf(path, depth) : path;
     }
 
-    private static byte[] pathOf(Object element) {
-        return element instanceof Node<?> node ? node.path : ((WatchedRange<?>) element).key;
+    private static byte[] pathOf(Object child) {
+        return child instanceof Node<?> node ? node.path : ((WatchedRange<?>) child).key;
     }
 
-    private static int depthOf(Object element) {
-        return element instanceof Node<?> node ? node.depth : ((WatchedRange<?>) element).key.length;
-    }
-
-    @SuppressWarnings("unchecked")
-    private Node<M> asNode(Object element) {
-        return (Node<M>) element;
+    private static int depthOf(Object child) {
+        return child instanceof Node<?> node ? node.depth : ((WatchedRange<?>) child).key.length;
     }
 
     @SuppressWarnings("unchecked")
-    private WatchedRange<M> asRange(Object element) {
-        return (WatchedRange<M>) element;
+    private Node<M> asNode(Object child) {
+        return (Node<M>) child;
+    }
+
+    @SuppressWarnings("unchecked")
+    private WatchedRange<M> asRange(Object child) {
+        return (WatchedRange<M>) child;
     }
 
     /** Returns the number of inner nodes. Visible for testing. */
@@ -172,7 +172,7 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
     private static final class Node<M extends WatchedRange.Member<M>> {
 
         private static final byte[] NO_LABELS = {};
-        private static final Object[] NO_ELEMENTS = {};
+        private static final Object[] NO_CHILDREN = {};
 
         /** Usually the key array of a range below this node; only the first {@link #depth} bytes are significant. */
         final byte[] path;
@@ -184,7 +184,7 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
         WatchedRange<M> range;
 
         private byte[] labels = NO_LABELS;
-        private Object[] elements = NO_ELEMENTS;
+        private Object[] children = NO_CHILDREN;
 
         Node(byte[] path, int depth) {
             this.path = path;
@@ -210,65 +210,65 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
             return -low - 1;
         }
 
-        Object element(int index) {
-            return elements[index];
+        Object child(int index) {
+            return children[index];
         }
 
-        int elementCount() {
-            return elements.length;
+        int childCount() {
+            return children.length;
         }
 
-        void insertElement(int searchResult, byte label, Object element) {
+        void insertChild(int searchResult, byte label, Object child) {
             int at = -searchResult - 1;
             byte[] newLabels = new byte[labels.length + 1];
-            Object[] newElements = new Object[elements.length + 1];
+            Object[] newChildren = new Object[children.length + 1];
             System.arraycopy(labels, 0, newLabels, 0, at);
-            System.arraycopy(elements, 0, newElements, 0, at);
+            System.arraycopy(children, 0, newChildren, 0, at);
             newLabels[at] = label;
-            newElements[at] = element;
+            newChildren[at] = child;
             System.arraycopy(labels, at, newLabels, at + 1, labels.length - at);
-            System.arraycopy(elements, at, newElements, at + 1, elements.length - at);
+            System.arraycopy(children, at, newChildren, at + 1, children.length - at);
             labels = newLabels;
-            elements = newElements;
+            children = newChildren;
         }
 
-        void replaceElement(int index, Object element) {
-            elements[index] = element;
+        void replaceChild(int index, Object child) {
+            children[index] = child;
         }
 
-        void removeElement(int index) {
+        void removeChild(int index) {
             byte[] newLabels = Arrays.copyOf(labels, labels.length - 1);
-            Object[] newElements = Arrays.copyOf(elements, elements.length - 1);
+            Object[] newChildren = Arrays.copyOf(children, children.length - 1);
             System.arraycopy(labels, index + 1, newLabels, index, newLabels.length - index);
-            System.arraycopy(elements, index + 1, newElements, index, newElements.length - index);
+            System.arraycopy(children, index + 1, newChildren, index, newChildren.length - index);
             labels = newLabels;
-            elements = newElements;
+            children = newChildren;
         }
 
         /** Adds a node or range as a child, or as this node's own range if the depths are equal. */
         @SuppressWarnings("unchecked")
-        void attach(Object element, byte[] elementPath, int elementDepth) {
-            if (elementDepth > depth) {
-                byte label = elementPath[depth];
-                insertElement(find(label), label, element);
+        void attach(Object child, byte[] childPath, int childDepth) {
+            if (childDepth > depth) {
+                byte label = childPath[depth];
+                insertChild(find(label), label, child);
             } else {
-                range = (WatchedRange<M>) element;
+                range = (WatchedRange<M>) child;
             }
         }
 
         /** Returns the node's only item, or null if it has several. */
         @Nullable
-        Object onlyElement() {
+        Object onlyItem() {
             if (range != null) {
-                return elements.length == 0 ? range : null;
+                return children.length == 0 ? range : null;
             }
-            return elements.length == 1 ? elements[0] : null;
+            return children.length == 1 ? children[0] : null;
         }
 
         int countNodes() {
             int count = 1;
-            for (Object element : elements) {
-                if (element instanceof Node<?> node) {
+            for (Object child : children) {
+                if (child instanceof Node<?> node) {
                     count += node.countNodes();
                 }
             }

@@ -23,7 +23,7 @@ public final class EventBatch {
     private static final int FLAG_BYTES = 2;
 
     private final Change[] changes;
-    private final byte @Nullable [] @Nullable [] previous;
+    private final byte @Nullable [] @Nullable [] prevKv;
     private final int from;
     private final int to;
     private byte @Nullable [] encoded;
@@ -33,14 +33,14 @@ public final class EventBatch {
     /**
      * Wraps the non-empty index range {@code [from, to)} of the arrays without copying.
      *
-     * @param previous the encoded previous key-value of each change; null if not requested
+     * @param prevKv the encoded previous key-value of each change; null if not requested
      */
-    public EventBatch(Change[] changes, byte @Nullable [] @Nullable [] previous, int from, int to) {
+    public EventBatch(Change[] changes, byte @Nullable [] @Nullable [] prevKv, int from, int to) {
         if (from >= to) {
             throw new IllegalArgumentException("a batch has at least one event");
         }
         this.changes = changes;
-        this.previous = previous;
+        this.prevKv = prevKv;
         this.from = from;
         this.to = to;
     }
@@ -55,7 +55,7 @@ public final class EventBatch {
 
     /** Returns the encoded {@code prev_kv} of an event, or null if it was not requested or does not exist. */
     public byte @Nullable [] previous(int index) {
-        return previous == null ? null : previous[from + Objects.checkIndex(index, size())];
+        return prevKv == null ? null : prevKv[from + Objects.checkIndex(index, size())];
     }
 
     public long lastRevision() {
@@ -91,7 +91,7 @@ public final class EventBatch {
 
     /** Returns a view of the events in {@code [fromIndex, toIndex)}. */
     public EventBatch slice(int fromIndex, int toIndex) {
-        return new EventBatch(changes, previous, from + fromIndex, from + toIndex);
+        return new EventBatch(changes, prevKv, from + fromIndex, from + toIndex);
     }
 
     /**

@@ -17,7 +17,7 @@ import java.time.Duration;
  */
 public record WatchLimits(
         long historyBytes,
-        Turn turn,
+        Turn dispatch,
         CatchUp catchUp,
         Revision revision,
         Stream stream,

@@ -30,7 +30,7 @@ class EventHistoryTest {
         return list;
     }
 
-    /** The revisions shown, then what was returned. */
+    /** Returns the revisions visited, followed by the result of the read. */
     private static List<Long> read(EventHistory history, long from, long to) {
         List<Long> seen = new ArrayList<>();
         seen.add(history.read(from, to, change -> seen.add(change.revision())));
@@ -38,7 +38,7 @@ class EventHistoryTest {
     }
 
     @Test
-    void a_new_history_begins_behind_the_store_revision() {
+    void new_history_starts_after_the_store_revision() {
         EventHistory history = new EventHistory(10 * SIZE, 7);
         assertThat(history.oldestRevision()).isEqualTo(8);
         assertThat(read(history, 7, 7)).containsExactly(EventHistory.EVICTED);
@@ -48,7 +48,7 @@ class EventHistoryTest {
     }
 
     @Test
-    void whole_revisions_leave_when_the_bytes_are_used_up() {
+    void whole_revisions_are_evicted_when_full() {
         EventHistory history = new EventHistory(5 * SIZE, 2);
         history.append(revision(3, 1));
         history.append(revision(4, 3));
@@ -63,7 +63,7 @@ class EventHistoryTest {
     }
 
     @Test
-    void a_revision_larger_than_the_whole_is_not_kept() {
+    void revision_larger_than_the_capacity_is_not_stored() {
         EventHistory history = new EventHistory(4 * SIZE, 2);
         history.append(revision(3, 2));
         history.append(List.of(change(4, 5 * SIZE)));
@@ -76,11 +76,11 @@ class EventHistoryTest {
     }
 
     @Test
-    void more_slots_than_at_first_hold_what_was_there_and_what_comes() {
+    void growing_the_ring_preserves_its_changes() {
         int first = EventHistory.INITIAL_SLOTS;
         EventHistory history = new EventHistory(4L * first * SIZE, 0);
         long revision = 1;
-        for (; revision <= first / 2; revision++) { // one alone fits, so what follows begins late in the ring
+        for (; revision <= first / 2; revision++) { // only one fits, so the following appends start mid-ring
             history.append(List.of(change(revision, 3 * first * SIZE)));
         }
         List<Long> kept = new ArrayList<>();
@@ -94,7 +94,7 @@ class EventHistoryTest {
     }
 
     @Test
-    void what_is_not_listed_is_not_kept_and_neither_is_what_came_before() {
+    void omission_empties_the_ring() {
         EventHistory history = new EventHistory(10 * SIZE, 2);
         history.append(revision(3, 2));
         List<Change> changes = new ArrayList<>();
@@ -108,7 +108,7 @@ class EventHistoryTest {
     }
 
     @Test
-    void a_previous_value_is_charged_for_before_it_is_there() {
+    void previous_value_is_charged_in_advance() {
         EventHistory history = new EventHistory(1 << 20, 1);
         Change update = new Change(2, false, new byte[] {'k'}, new byte[1000], 77);
         history.append(List.of(update));
@@ -120,7 +120,7 @@ class EventHistoryTest {
     }
 
     @Test
-    void a_reader_stops_where_its_visitor_says_and_at_its_end() {
+    void read_stops_at_the_visitors_request_or_the_end_revision() {
         EventHistory history = new EventHistory(100 * SIZE, 1);
         for (long revision = 2; revision <= 9; revision++) {
             history.append(revision(revision, 2));
@@ -135,12 +135,12 @@ class EventHistoryTest {
         });
         assertThat(seen).containsExactly(3L, 3L, 4L, 4L);
         assertThat(end).isEqualTo(5);
-        assertThat(read(history, 8, 20)).as("not beyond what is there").containsExactly(8L, 8L, 9L, 9L, 10L);
+        assertThat(read(history, 8, 20)).as("stops at the newest revision").containsExactly(8L, 8L, 9L, 9L, 10L);
         assertThat(read(history, 15, 20)).containsExactly(15L);
     }
 
     @Test
-    void a_gap_is_an_error_and_an_omission_is_none() {
+    void gap_is_rejected_unless_marked_as_an_omission() {
         EventHistory history = new EventHistory(100 * SIZE, 1);
         history.append(revision(2, 1));
         assertThatThrownBy(() -> history.append(revision(4, 1))).isInstanceOf(IllegalStateException.class);
@@ -153,7 +153,7 @@ class EventHistoryTest {
     }
 
     @Test
-    void an_overtaken_reader_is_told_where_it_may_have_missed_something() {
+    void overtaken_reader_returns_the_first_incomplete_revision() {
         EventHistory history = new EventHistory(4 * SIZE, 1);
         history.append(revision(2, 2));
         history.append(revision(3, 2));
@@ -165,13 +165,13 @@ class EventHistoryTest {
             return seen.add(change.revision());
         });
         assertThat(seen)
-                .as("one change of 3 was shown, the other was overwritten")
+                .as("one change of 3 was visited, the other was overwritten")
                 .containsExactly(2L, 2L, 3L);
         assertThat(end).isEqualTo(3);
     }
 
     @Test
-    void random_appends_keep_the_limit_and_the_latest_revisions() {
+    void random_appends_respect_the_limit_and_keep_the_latest_revisions() {
         Random random = new Random(5);
         EventHistory history = new EventHistory(50 * SIZE, 0);
         for (long revision = 1; revision < 2000; revision++) {
@@ -188,7 +188,7 @@ class EventHistoryTest {
     }
 
     @Test
-    void readers_beside_the_writer_see_whole_revisions_without_a_gap() throws InterruptedException {
+    void concurrent_reader_sees_whole_revisions_without_gaps() throws InterruptedException {
         EventHistory history = new EventHistory(64 * SIZE, 0);
         int revisions = 300_000;
         AtomicBoolean done = new AtomicBoolean();
@@ -204,7 +204,7 @@ class EventHistoryTest {
         });
         reader.start();
         for (long revision = 1; revision <= revisions; revision++) {
-            // A revision has as many changes as its last digit says, and one more.
+            // The number of changes is derived from the revision, so the reader can check it.
             history.append(revision(revision, (int) (revision % 10) + 1));
         }
         done.set(true);
@@ -214,7 +214,7 @@ class EventHistoryTest {
 
     private static void readOnce(EventHistory history) {
         long from = history.oldestRevision() + 1;
-        long[] state = {from, 0}; // revision, changes seen of it
+        long[] state = {from, 0}; // revision, and its changes visited so far
         long end = history.read(from, Long.MAX_VALUE, change -> {
             if (change.revision() != state[0]) {
                 assertThat(state[1]).isEqualTo(state[0] % 10 + 1);

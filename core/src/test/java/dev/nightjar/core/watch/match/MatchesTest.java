@@ -53,7 +53,7 @@ class MatchesTest {
     }
 
     @Test
-    void only_so_many_batches_are_kept_for_others() {
+    void number_of_shared_batches_is_bounded() {
         for (int i = 0; i <= Matches.MAX_SHARED_BATCHES; i++) {
             put("v");
         }
@@ -66,7 +66,7 @@ class MatchesTest {
     }
 
     @Test
-    void a_previous_value_is_kept_with_the_change_if_the_recent_history_has_counted_it() {
+    void previous_value_is_cached_only_within_its_allowance() {
         put("p".repeat(EventHistory.SMALL_PREVIOUS_BYTES + 100));
         put("small");
         put("smaller");
@@ -80,7 +80,7 @@ class MatchesTest {
     }
 
     @Test
-    void a_batch_ends_with_the_revision_that_reaches_the_limit_previous_values_included() {
+    void batch_limit_includes_previous_values() {
         put("p".repeat(1000));
         put("2");
         put("3");

@@ -33,7 +33,7 @@ class RangeIndexTest {
     }
 
     @Test
-    void the_kind_of_a_range_is_told_from_its_end() {
+    void range_kind_is_derived_from_the_range_end() {
         assertThat(range("foo", "").kind()).isEqualTo(KeyRange.Kind.SINGLE);
         assertThat(range("foo", "fop").kind()).isEqualTo(KeyRange.Kind.PREFIX);
         assertThat(range("a\\xff", "b").kind()).isEqualTo(KeyRange.Kind.PREFIX);
@@ -50,7 +50,7 @@ class RangeIndexTest {
     }
 
     @Test
-    void finds_exactly_what_a_look_at_every_range_finds() {
+    void index_agrees_with_a_linear_search() {
         for (long seed : Seeds.some(20)) {
             try {
                 againstLinearSearch(new Random(seed));
@@ -84,7 +84,7 @@ class RangeIndexTest {
         }
         model.forEach(index::remove);
         assertThat(index.size()).isZero();
-        assertThat(index.hasNoRanges()).as("all memory is given back").isTrue();
+        assertThat(index.hasNoRanges()).as("no range is left").isTrue();
     }
 
     private static void assertSame(RangeIndex<Member> index, List<Member> model, byte[] key) {
@@ -92,7 +92,7 @@ class RangeIndexTest {
         index.match(key, watched -> {
             assertThat(watched.contains(key)).isTrue();
             for (Member member = watched.first; member != null; member = member.next) {
-                assertThat(found.add(member)).as("shown once").isTrue();
+                assertThat(found.add(member)).as("visited once").isTrue();
             }
         });
         Set<Member> expected = new HashSet<>();
@@ -124,7 +124,7 @@ class RangeIndexTest {
     }
 
     @Test
-    void members_of_one_range_share_one_set_and_its_bytes() {
+    void members_of_equal_ranges_share_one_watched_range() {
         RangeIndex<Member> index = new RangeIndex<>(1234567890123456789L);
         Member one = new Member(range("foo", "fop"));
         Member two = new Member(range("foo", "fop"));
@@ -132,19 +132,19 @@ class RangeIndexTest {
         index.add(two);
         assertThat(two.range).isSameAs(one.range);
         index.remove(one);
-        assertThat(one.range.kind()).as("it still knows its range").isEqualTo(KeyRange.Kind.PREFIX);
+        assertThat(one.range.kind()).as("a removed member keeps its range").isEqualTo(KeyRange.Kind.PREFIX);
         index.add(one);
         assertThat(one.range).isSameAs(two.range);
     }
 
-    /** The end of a range that is a prefix: its last letter raised by one. */
+    /** Returns the range end of a prefix. */
     private static String endOf(String prefix) {
         int last = prefix.length() - 1;
         return prefix.substring(0, last) + (char) (prefix.charAt(last) + 1);
     }
 
     @Test
-    void thousands_of_keys_are_found_while_others_come_and_go() {
+    void partitioned_key_table_supports_lookup_and_removal() {
         RangeIndex<Member> index = new RangeIndex<>(1234567890123456789L);
         List<Member> members = new ArrayList<>();
         for (int i = 0; i < 10_000; i++) {
@@ -166,7 +166,7 @@ class RangeIndexTest {
     }
 
     @Test
-    void a_tree_has_no_nodes_but_where_prefixes_part() {
+    void prefix_tree_has_nodes_only_at_branches() {
         PrefixTree<Member> tree = new PrefixTree<>();
         List<WatchedRange<Member>> ranges = new ArrayList<>();
         for (String prefix : new String[] {"pods/a", "pods/b", "pods/bb", "nodes/x", "p"}) {
@@ -188,7 +188,7 @@ class RangeIndexTest {
     }
 
     @Test
-    void many_intervals_in_order_make_no_deep_tree() {
+    void interval_tree_stays_shallow_for_sorted_input() {
         RangeIndex<Member> index = new RangeIndex<>(1234567890123456789L);
         List<Member> members = new ArrayList<>();
         for (int i = 0; i < 100_000; i++) {

@@ -33,18 +33,18 @@ class EventBatchTest {
         "15, 5, 10, 5",
         "10, 4, 35, 2",
     })
-    void a_response_without_header_is_split(int keyBytes, int events, long limitBytes, int parts) {
+    void batch_is_split_into_the_expected_number_of_fragments(int keyBytes, int events, long limitBytes, int parts) {
         assertThat(batch(keyBytes, events).fragments(0, limitBytes)).hasSize(parts);
     }
 
     @Test
-    void parts_hold_all_events_in_order() {
+    void fragments_are_filled_in_order() {
         List<EventBatch> parts = batch(10, 7).fragments(0, 51);
         assertThat(parts.stream().map(EventBatch::size)).containsExactly(3, 3, 1);
     }
 
     @Test
-    void a_response_of_exactly_the_limit_is_split_and_one_byte_less_is_not() {
+    void response_is_split_at_exactly_the_limit() {
         EventBatch batch = batch(10, 2);
         assertThat(batch.encodedBytes()).isEqualTo(32);
         assertThat(batch.fragments(10, 42)).hasSize(2);
@@ -52,7 +52,7 @@ class EventBatchTest {
     }
 
     @Test
-    void sizes_are_those_of_the_encoding() {
+    void sizes_match_the_protobuf_encoding() {
         assertThat(EventBatch.baseBytes(20, 0)).isEqualTo(20);
         assertThat(EventBatch.baseBytes(20, 300)).isEqualTo(20 + CodedOutputStream.computeInt64Size(2, 300));
         assertThat(EventBatch.baseBytes(20, -5)).isEqualTo(20 + CodedOutputStream.computeInt64Size(2, -5));

@@ -14,13 +14,13 @@ class LagHistogramTest {
     private final LagHistogram counts = new LagHistogram();
 
     @Test
-    void nobody_lags_by_nothing() {
+    void empty_histogram_reports_zero() {
         assertThat(counts.quantile(0.5)).isZero();
         assertThat(counts.quantile(1)).isZero();
     }
 
     @Test
-    void small_lags_are_told_exactly() {
+    void small_lags_are_exact() {
         for (int lag = 1; lag <= 10; lag++) {
             counts.add(lag);
         }
@@ -31,16 +31,16 @@ class LagHistogramTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 15, 16, 31, 32, 33, 1000, 65_535, 65_536, 123_456_789, Long.MAX_VALUE / 3, Long.MAX_VALUE})
-    void a_large_lag_is_told_a_sixteenth_too_large_at_most(long lag) {
+    void large_lag_is_overestimated_by_at_most_a_sixteenth(long lag) {
         counts.add(lag);
         counts.add(Long.MAX_VALUE);
-        long told = counts.quantile(0.5);
-        assertThat(told).isGreaterThanOrEqualTo(lag);
-        assertThat(told - lag).isLessThanOrEqualTo(lag / 16);
+        long reported = counts.quantile(0.5);
+        assertThat(reported).isGreaterThanOrEqualTo(lag);
+        assertThat(reported - lag).isLessThanOrEqualTo(lag / 16);
     }
 
     @Test
-    void the_greatest_is_exact_and_survives_addition() {
+    void maximum_is_exact_after_merging() {
         counts.add(1_000_003);
         LagHistogram all = new LagHistogram();
         all.add(7);

@@ -11,21 +11,21 @@ import dev.nightjar.core.mvcc.RevisionChanges;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The changes of a revision from a list. */
-final class ListedChanges implements RevisionChanges {
+/** {@link RevisionChanges} backed by a list. */
+final class ListRevisionChanges implements RevisionChanges {
     private final List<Change> changes;
-    private final Before before;
+    private final PreviousValues before;
     private final Runnable onClose;
     private int at;
     private boolean closed;
 
-    /** What a change replaced. */
+    /** Supplies the previous value of a change. */
     @FunctionalInterface
-    interface Before {
+    interface PreviousValues {
         byte @Nullable [] of(Change change);
     }
 
-    ListedChanges(List<Change> changes, Before before, Runnable onClose) {
+    ListRevisionChanges(List<Change> changes, PreviousValues before, Runnable onClose) {
         this.onClose = onClose;
         this.changes = changes;
         this.before = before;

@@ -6,20 +6,20 @@ package dev.nightjar.core.watch;
 
 import dev.nightjar.core.watch.model.EventBatch;
 
-/** A sink for tests in which every response is in memory as a whole. */
-interface ShortResponses extends WatchSink {
+/** A sink that does not expect chunked responses. */
+interface UnchunkedSink extends WatchSink {
     @Override
     default void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes) {
-        throw new AssertionError("no revision here is long");
+        throw new AssertionError("unexpected chunked response");
     }
 
     @Override
     default boolean takesPart() {
-        throw new AssertionError("no revision here is long");
+        throw new AssertionError("unexpected chunked response");
     }
 
     @Override
     default void part(EventBatch batch, boolean last) {
-        throw new AssertionError("no revision here is long");
+        throw new AssertionError("unexpected chunked response");
     }
 }

@@ -19,33 +19,33 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
-/** What an operator is shown of the watchers, and that looking at them comes in short tasks. */
-class WatchSurveyTest {
+/** Watcher stats: their content, and their collection in short tasks. */
+class WatchStatsTest {
     private final WatchScript script = new WatchScript();
 
-    private WatchSurvey survey(int most) {
-        return survey(script, most);
+    private WatchSurvey stats(int limit) {
+        return stats(script, limit);
     }
 
-    /** Runs no more of the loop than it takes. */
-    private static WatchSurvey survey(WatchScript script, int most) {
-        CompletableFuture<WatchSurvey> result = script.watchable().survey(most);
+    /** Runs event loop tasks only until the stats are complete. */
+    private static WatchSurvey stats(WatchScript script, int limit) {
+        CompletableFuture<WatchSurvey> result = script.watchable().survey(limit);
         while (!result.isDone()) {
             assertThat(script.loop().runOne()).isTrue();
         }
         return result.join();
     }
 
-    /** "id state next/lag" */
-    private static List<String> lines(WatchSurvey survey, int most) {
-        return survey.slowest(most).stream()
+    /** Formats each watcher as "id state next/lag". */
+    private static List<String> lines(WatchSurvey stats, int limit) {
+        return stats.slowest(limit).stream()
                 .map(watcher -> watcher.request().watchId() + " " + watcher.state() + " "
                         + watcher.request().startRevision() + "/" + watcher.lag())
                 .toList();
     }
 
     @Test
-    void a_watcher_whose_stream_takes_nothing_lags_and_comes_first() {
+    void victims_lag_and_are_listed_first() {
         script.check("""
                 > s create a
                 s 0 created @1
@@ -53,21 +53,21 @@ class WatchSurveyTest {
                 s 1 created @1
                 > s create c
                 s 2 created @1
-                > s room 0
+                > s allow 0
                 > put b 2
                 > put x 3
                 > put a 4
                 """);
-        WatchSurvey survey = survey(10);
-        assertThat(lines(survey, 10)).containsExactly("1 VICTIM 2/3", "0 VICTIM 4/1", "2 SYNCED 5/0");
-        assertThat(lines(survey, 1)).containsExactly("1 VICTIM 2/3");
-        assertThat(survey.lag(1)).isEqualTo(3);
-        assertThat(survey.lag(0.5)).isEqualTo(1);
-        assertThat(survey.totals()).isEqualTo(new WatchTotals(1, 3, 0, 2, 0));
+        WatchSurvey stats = stats(10);
+        assertThat(lines(stats, 10)).containsExactly("1 VICTIM 2/3", "0 VICTIM 4/1", "2 SYNCED 5/0");
+        assertThat(lines(stats, 1)).containsExactly("1 VICTIM 2/3");
+        assertThat(stats.lag(1)).isEqualTo(3);
+        assertThat(stats.lag(0.5)).isEqualTo(1);
+        assertThat(stats.totals()).isEqualTo(new WatchTotals(1, 3, 0, 2, 0));
     }
 
     @Test
-    void a_watcher_that_waits_for_history_lags() {
+    void unsynced_watcher_lags() {
         WatchScript small = new WatchScript(WatchLimits.DEFAULT, Change.OVERHEAD_BYTES);
         small.puts(5, _ -> "a");
         small.check("""
@@ -75,15 +75,15 @@ class WatchSurveyTest {
                 > s create a start=2
                 s 0 created @6
                 """);
-        // The reader of the history does not come to its turn.
-        assertThat(lines(survey(small, 1), 1)).containsExactly("0 UNSYNCED 2/5");
-        assertThat(survey(small, 1).totals()).isEqualTo(new WatchTotals(1, 1, 1, 0, 0));
+        // The history reader has not run yet.
+        assertThat(lines(stats(small, 1), 1)).containsExactly("0 UNSYNCED 2/5");
+        assertThat(stats(small, 1).totals()).isEqualTo(new WatchTotals(1, 1, 1, 0, 0));
         small.run();
-        assertThat(lines(survey(small, 1), 1)).containsExactly("0 SYNCED 7/0");
+        assertThat(lines(stats(small, 1), 1)).containsExactly("0 SYNCED 7/0");
     }
 
     @Test
-    void a_watcher_is_shown_as_its_client_could_create_it_anew() {
+    void watcher_is_described_by_a_request_that_resumes_it() {
         script.check("""
                 > s create k/ to=k0 id=7 prev nodelete
                 s 7 created @1
@@ -94,7 +94,7 @@ class WatchSurveyTest {
                 > s create -
                 s 2 created @1
                 """);
-        assertThat(survey(10).slowest(10))
+        assertThat(stats(10).slowest(10))
                 .extracting(watcher -> {
                     WatchCreate request = watcher.request();
                     return request.watchId() + " " + text(request.key()) + "-" + text(request.rangeEnd()) + " "
@@ -112,14 +112,14 @@ class WatchSurveyTest {
     }
 
     @Test
-    void many_watchers_are_looked_at_in_short_tasks_while_they_come_and_go() {
+    void collection_runs_in_short_tasks_while_watchers_change() {
         int count = 5 * StatsCollector.MAX_VISITS_PER_STEP;
         WatchStream stream = script.stream("s");
         WatchCreate request = create("a", 0);
         for (int i = 0; i < count; i++) {
             stream.create(request);
         }
-        script.sink("s").room(0);
+        script.sink("s").capacity(0);
         script.puts(1, _ -> "a");
         script.run();
         assertThat(script.counters().watchers(WatcherState.VICTIM)).isEqualTo(count);
@@ -129,7 +129,7 @@ class WatchSurveyTest {
         while (!result.isDone()) {
             assertThat(script.loop().runOne()).isTrue();
             tasks++;
-            stream.cancel(count - tasks); // among those not looked at yet, or just now
+            stream.cancel(count - tasks); // one that is about to be visited, or just was
             stream.cancel(tasks);
             stream.create(request);
         }
@@ -141,11 +141,11 @@ class WatchSurveyTest {
     }
 
     @Test
-    void two_surveys_at_a_time_do_not_disturb_each_other() {
+    void concurrent_requests_are_independent() {
         script.check("""
                 > s create a
                 s 0 created @1
-                > s room 0
+                > s allow 0
                 > put a 2
                 """);
         CompletableFuture<WatchSurvey> first = script.watchable().survey(5);
@@ -157,7 +157,7 @@ class WatchSurveyTest {
     }
 
     @Test
-    void whatever_happens_the_sums_are_those_of_the_observer() {
+    void totals_match_the_observer_under_random_load() {
         for (long seed : Seeds.some(10)) {
             try {
                 compareSums(new Random(seed));
@@ -172,7 +172,7 @@ class WatchSurveyTest {
         for (int step = 0; step < 3000; step++) {
             act(script, "s" + random.nextInt(3), random);
             if (random.nextInt(10) == 0) {
-                WatchTotals totals = survey(script, random.nextInt(10)).totals();
+                WatchTotals totals = stats(script, random.nextInt(10)).totals();
                 long synced = totals.watchers() - totals.unsynced() - totals.victims();
                 assertThat(synced + "/" + totals.unsynced() + "/" + totals.victims())
                         .isEqualTo(script.counters().states());
@@ -188,7 +188,7 @@ class WatchSurveyTest {
             case 1 -> stream.cancel(random.nextInt(200));
             case 2, 3 -> script.puts(1, _ -> key);
             case 4 -> {
-                if (script.sink(name).room(random.nextInt(4))) {
+                if (script.sink(name).capacity(random.nextInt(4))) {
                     stream.writable();
                 }
             }

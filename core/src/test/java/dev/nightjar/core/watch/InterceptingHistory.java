@@ -7,16 +7,16 @@ package dev.nightjar.core.watch;
 import dev.nightjar.core.mvcc.ChangeHistory;
 import dev.nightjar.core.watch.history.EventHistory;
 
-/** A recent history in which something happens, say a burst of writes, between two changes that a reader sees. */
-final class OvertakenHistory extends EventHistory {
+/** An in-memory history that can run an action, such as a burst of writes, in the middle of a read. */
+final class InterceptingHistory extends EventHistory {
     private int changesLeft;
     private Runnable action = () -> {};
 
-    OvertakenHistory(long limitBytes, long revision) {
+    InterceptingHistory(long limitBytes, long revision) {
         super(limitBytes, revision);
     }
 
-    /** Does something once, before the given change of the next reads. */
+    /** Runs an action once, before the n-th change that is read from now on. */
     void before(int changes, Runnable newAction) {
         changesLeft = changes;
         action = newAction;

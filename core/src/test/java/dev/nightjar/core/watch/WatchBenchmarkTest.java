@@ -22,15 +22,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Memory of idle watchers, always; times on request, as they mean nothing on a busy machine: {@code ./mvnw -pl core -am
- * test -Dsurefire.failIfNoSpecifiedTests=false -Dtest=WatchFiguresTest -Dnightjar.excludedTags=none}.
+ * Checks the memory per idle watcher. The timing benchmarks run only on request: {@code ./mvnw -pl core -am test
+ * -Dsurefire.failIfNoSpecifiedTests=false -Dtest=WatchBenchmarkTest -Dnightjar.excludedTags=none}.
  */
-class WatchFiguresTest {
-    private static final Logger LOG = LoggerFactory.getLogger(WatchFiguresTest.class);
+class WatchBenchmarkTest {
+    private static final Logger LOG = LoggerFactory.getLogger(WatchBenchmarkTest.class);
     private static final int STREAMS = 100;
     private static final int WATCHERS_PER_STREAM = 1000;
 
-    /** Structure, watcher and key of 31 bytes. */
+    /** Includes the index, the watcher and a 31-byte key. */
     private static final long BYTES_PER_WATCHER_LIMIT = 260;
 
     private final SequenceStore store = new SequenceStore();
@@ -39,17 +39,17 @@ class WatchFiguresTest {
     private final WatchShard shard =
             watchable.openShard(new WatchEnvironment(loop, loop, (task, delay) -> {}, System::nanoTime, new Random(1)));
 
-    /** Does what a server does at least: encodes the events once, and copies them for each watcher. */
-    private static final class CopyingSink implements ShortResponses {
+    /** Does the minimum work of a real sink: encodes the events once and copies them for each watcher. */
+    private static final class CopyingSink implements UnchunkedSink {
         private static final byte[] HEADER = new byte[40];
         private final ByteArrayOutputStream out = new ByteArrayOutputStream(1 << 16);
         int created;
-        int room = Integer.MAX_VALUE;
+        int capacity = Integer.MAX_VALUE;
         long events;
 
         @Override
         public boolean isWritable() {
-            return room > 0;
+            return capacity > 0;
         }
 
         @Override
@@ -79,7 +79,7 @@ class WatchFiguresTest {
 
         @Override
         public void progress(long watchId, long revision) {
-            throw new AssertionError("nobody asked");
+            throw new AssertionError("unexpected progress");
         }
 
         @Override
@@ -95,7 +95,7 @@ class WatchFiguresTest {
                 out.reset();
             }
             events += batch.size();
-            room--;
+            capacity--;
         }
 
         private static byte[] encode(EventBatch batch) {
@@ -145,13 +145,13 @@ class WatchFiguresTest {
     }
 
     @Test
-    void an_idle_watcher_takes_little_memory_and_gives_it_back() {
+    void idle_watcher_uses_little_memory_and_releases_it() {
         long before = usedBytes();
         CopyingSink sink = new CopyingSink();
         List<WatchStream> streams = idleWatchers(sink);
         run();
         long perWatcher = (usedBytes() - before) / (STREAMS * WATCHERS_PER_STREAM);
-        figure("bytes per idle watcher", Long.toString(perWatcher));
+        report("bytes per idle watcher", Long.toString(perWatcher));
         assertThat(sink.created).isEqualTo(STREAMS * WATCHERS_PER_STREAM);
         assertThat(perWatcher).isLessThan(BYTES_PER_WATCHER_LIMIT);
         streams.forEach(stream -> {
@@ -165,7 +165,7 @@ class WatchFiguresTest {
 
     @Test
     @Tag("figures")
-    void time_of_one_key_watched_by_a_thousand() {
+    void fan_out_of_one_key_to_a_thousand_watchers() {
         CopyingSink sink = new CopyingSink();
         WatcherQuota quota = new WatcherQuota(Integer.MAX_VALUE);
         byte[] key = key(1);
@@ -180,20 +180,20 @@ class WatchFiguresTest {
         for (int batch : new int[] {1, 1, 1, 10, 100}) {
             long events = sink.events;
             long start = System.nanoTime();
-            for (int turn = 0; turn < 20_000 / batch; turn++) {
+            for (int round = 0; round < 20_000 / batch; round++) {
                 revision = write(revision, key, batch);
                 run();
             }
             long nanos = System.nanoTime() - start;
-            figure(
-                    "ns per delivered event, " + batch + " revisions a turn",
+            report(
+                    "ns per delivered event, " + batch + " revisions per round",
                     Long.toString(nanos / (sink.events - events)));
         }
     }
 
     @Test
     @Tag("figures")
-    void time_of_streams_that_are_always_full() {
+    void delivery_under_constant_backpressure() {
         WatcherQuota quota = new WatcherQuota(Integer.MAX_VALUE);
         byte[] key = key(1);
         List<CopyingSink> sinks = new ArrayList<>();
@@ -215,24 +215,24 @@ class WatchFiguresTest {
                 write(store.publishedRevision(), key, 1);
                 run();
                 int chosen = i % streams.size();
-                sinks.get(chosen).room = 100;
+                sinks.get(chosen).capacity = 100;
                 streams.get(chosen).writable();
                 run();
             }
             long events = sinks.stream().mapToLong(sink -> sink.events).sum() - before;
-            figure("ns per event to streams that are always full", Long.toString((System.nanoTime() - start) / events));
+            report("ns per event to streams that are always full", Long.toString((System.nanoTime() - start) / events));
         }
     }
 
     @Test
     @Tag("figures")
-    void time_of_many_keys_watched_by_one_each() {
+    void many_keys_with_one_watcher_each() {
         CopyingSink sink = new CopyingSink();
         for (int round = 0; round < 3; round++) {
             long start = System.nanoTime();
             List<WatchStream> streams = idleWatchers(sink);
             run();
-            figure("ns per create", Long.toString((System.nanoTime() - start) / (STREAMS * WATCHERS_PER_STREAM)));
+            report("ns per create", Long.toString((System.nanoTime() - start) / (STREAMS * WATCHERS_PER_STREAM)));
             Random random = new Random(round);
             byte[][] keys = new byte[2 * STREAMS * WATCHERS_PER_STREAM][];
             for (int i = 0; i < keys.length; i++) {
@@ -247,13 +247,13 @@ class WatchFiguresTest {
                     revision = write(revision, keys[watched ? number : keys.length / 2 + number], 1);
                     run();
                 }
-                figure(
-                        watched ? "ns per write watched by one" : "ns per write watched by nobody",
+                report(
+                        watched ? "ns per write watched by one" : "ns per write without watchers",
                         Long.toString((System.nanoTime() - start) / writes));
             }
             start = System.nanoTime();
             streams.forEach(WatchStream::close);
-            figure("ns per close", Long.toString((System.nanoTime() - start) / (STREAMS * WATCHERS_PER_STREAM)));
+            report("ns per close", Long.toString((System.nanoTime() - start) / (STREAMS * WATCHERS_PER_STREAM)));
         }
     }
 
@@ -268,8 +268,8 @@ class WatchFiguresTest {
         return revision;
     }
 
-    private static void figure(String name, String value) {
-        LOG.info("figure: {} {}", name, value);
+    private static void report(String name, String value) {
+        LOG.info("benchmark: {} {}", name, value);
     }
 
     private static long usedBytes() {

@@ -11,12 +11,12 @@ import dev.nightjar.core.watch.model.WatchOptions;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** How watchers and streams come and go, as transcripts: ids, refusals, cancels, closes. */
-class WatchLifeTest {
+/** The lifecycle of watchers and streams: IDs, rejection, cancellation and closing. */
+class WatchLifecycleTest {
     private final WatchScript script = new WatchScript();
 
     @Test
-    void an_empty_range_is_refused_and_the_stream_goes_on() {
+    void empty_range_is_rejected_and_the_stream_stays_open() {
         script.check("""
                 > s create a to=a
                 s -1 created canceled @1 "mvcc: watcher range is empty"
@@ -30,7 +30,7 @@ class WatchLifeTest {
     }
 
     @Test
-    void a_negative_start_is_refused_before_anything_else() {
+    void negative_start_revision_is_checked_first() {
         script.check("""
                 > s create b to=a start=-1 id=-1
                 s -1 created canceled @1 "etcdserver: mvcc: required revision has been compacted"
@@ -42,7 +42,7 @@ class WatchLifeTest {
     }
 
     @Test
-    void ids_are_given_in_order_and_may_be_chosen() {
+    void ids_are_assigned_in_order_or_chosen_by_the_client() {
         script.check("""
                 > s create foo id=1
                 s 1 created @1
@@ -66,7 +66,7 @@ class WatchLifeTest {
     }
 
     @Test
-    void a_canceled_watcher_is_silent_and_an_unknown_id_gets_no_answer() {
+    void canceled_watcher_gets_no_events_and_unknown_id_gets_no_response() {
         script.check("""
                 > put foo 2
                 > s create foo
@@ -90,7 +90,7 @@ class WatchLifeTest {
     }
 
     @Test
-    void events_on_their_way_come_before_the_canceled_response() {
+    void no_event_follows_the_canceled_response() {
         script.check("""
                 > s create foo
                 s 0 created @1
@@ -123,7 +123,7 @@ class WatchLifeTest {
     }
 
     @Test
-    void a_refusal_of_the_caller_goes_the_same_way() {
+    void caller_can_reject_a_create_request() {
         script.check("""
                 > s refuse denied
                 s -1 created canceled @1 "denied"
@@ -133,7 +133,7 @@ class WatchLifeTest {
     }
 
     @Test
-    void a_closed_stream_is_silent_and_its_watchers_are_gone() {
+    void closed_stream_gets_no_responses_and_releases_its_watchers() {
         script.check("""
                 > s create foo
                 s 0 created @1
@@ -148,7 +148,7 @@ class WatchLifeTest {
     }
 
     @Test
-    void the_watchers_of_a_closed_stream_leave_in_pieces_and_see_nothing_any_more() {
+    void watchers_of_a_closed_stream_are_released_in_batches() {
         createMany("s", 3000);
         script.check("""
                 > t create a
@@ -167,7 +167,7 @@ class WatchLifeTest {
     }
 
     @Test
-    void the_watchers_of_one_key_are_served_in_pieces_while_some_of_them_are_canceled() {
+    void watchers_can_be_canceled_during_a_dispatch_round() {
         int watchers = 20_000;
         createMany("s", watchers);
         script.check("""
@@ -177,7 +177,7 @@ class WatchLifeTest {
         for (int task = 0; task < 3; task++) {
             assertThat(script.loop().runOne()).isTrue();
             assertThat(script.takeOutput())
-                    .as("nobody is served before all are found")
+                    .as("nothing is written until all watchers are queued")
                     .isEmpty();
         }
         script.stream("s").requestProgress();
@@ -203,7 +203,7 @@ class WatchLifeTest {
     }
 
     @Test
-    void a_loop_is_told_once_for_many_writes_and_not_at_all_while_nobody_watches() {
+    void shard_is_woken_once_for_many_writes_and_never_without_watchers() {
         script.puts(3, revision -> "foo");
         assertThat(script.loop().size()).isZero();
         script.check("""
@@ -230,7 +230,7 @@ class WatchLifeTest {
     }
 
     @Test
-    void what_is_queued_when_the_shard_closes_is_dropped_without_a_word() {
+    void closing_the_shard_drops_queued_work() {
         script.puts(3, revision -> "foo");
         script.check("""
                 > s create foo

@@ -9,15 +9,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.core.watch.model.WatchLimits;
 import org.junit.jupiter.api.Test;
 
-/**
- * Watchers that lag when a compaction passes what they lack. Those that do not read are in {@link WatchSlowStreamTest}.
- */
-class WatchOvertakenTest {
-    /** The recent history keeps next to nothing, so that all is read from the store. */
+/** Unsynced watchers whose next revision gets compacted. {@link WatchSlowStreamTest} covers victims. */
+class WatchCompactionDuringCatchUpTest {
+    /** Has almost no in-memory history, so everything is read from the store. */
     private final WatchScript fromStore = new WatchScript(WatchLimits.DEFAULT, 1);
 
     @Test
-    void an_unsynced_watcher_overtaken_by_compaction_still_gets_what_it_lacks() {
+    void unsynced_watcher_survives_a_compaction() {
         fromStore.check("""
                 > put k 2
                 > put k 3
@@ -34,7 +32,7 @@ class WatchOvertakenTest {
     }
 
     @Test
-    void one_that_wants_previous_values_is_canceled_as_they_may_be_gone() {
+    void prev_kv_watcher_is_canceled_by_a_compaction() {
         fromStore.check("""
                 > put k 2
                 > put k 3
@@ -54,7 +52,7 @@ class WatchOvertakenTest {
     }
 
     @Test
-    void one_that_is_not_overtaken_gets_them_though_it_is_read_for_together_with_others() {
+    void prev_kv_watcher_above_the_compaction_is_not_affected_by_older_watchers() {
         fromStore.check("""
                 > put k 2
                 > put k 3
@@ -73,7 +71,7 @@ class WatchOvertakenTest {
     }
 
     @Test
-    void previous_values_are_never_missing_if_a_compaction_comes_during_a_scan() {
+    void compaction_during_a_scan_cancels_a_prev_kv_watcher() {
         fromStore.puts(3, revision -> "k");
         fromStore.check("""
                 > hold
@@ -92,7 +90,7 @@ class WatchOvertakenTest {
     }
 
     @Test
-    void a_compaction_during_a_scan_takes_nothing_from_what_it_brings() {
+    void compaction_during_a_scan_loses_no_events() {
         fromStore.puts(3, revision -> "k");
         fromStore.check("""
                 > hold
@@ -112,7 +110,7 @@ class WatchOvertakenTest {
     }
 
     @Test
-    void a_canceled_unsynced_watcher_gets_nothing_of_a_scan_in_flight() {
+    void canceled_watcher_gets_nothing_from_a_running_scan() {
         fromStore.puts(3, revision -> "k");
         fromStore.check("""
                 > hold

@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.core.watch.model.WatchLimits;
 import org.junit.jupiter.api.Test;
 
-/** A revision with more events than are held at a time is sent as it is read, and is still one response. */
-class WatchLongRevisionTest {
+/** Revisions that are too large for memory are streamed in chunks, but remain one response. */
+class WatchChunkedResponseTest {
     private static WatchLimits limits(long historyBytes, long responseBytes, long heldBytes) {
         return new WatchLimits(
                 historyBytes,
@@ -22,11 +22,11 @@ class WatchLongRevisionTest {
                 WatchLimits.DEFAULT.maxThrottleDelay());
     }
 
-    /** Responses of more than two changes are long. */
+    /** Responses of more than two changes are chunked. */
     private final WatchScript script = new WatchScript(limits(1 << 20, 400, 1000), 1 << 20);
 
     @Test
-    void one_message_comes_in_parts() {
+    void large_response_is_one_message_written_in_chunks() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -44,24 +44,24 @@ class WatchLongRevisionTest {
     }
 
     @Test
-    void while_memory_is_short_less_is_enough_for_parts() {
+    void smaller_responses_are_chunked_when_memory_is_short() {
         script.check("""
                 > put a1 2
                 > put a2 3
                 > s create a to=b
                 s 0 created @3
-                > s parts yes
+                > s chunks yes
                 > txn put a1 four, put a2 four
                 s 0 @4 (40) PUT a1=four c2 m4 v2 +
                 s     PUT a2=four c3 m4 v2
-                > s parts no
+                > s chunks no
                 > txn put a1 five, put a2 five
                 s 0 @5 PUT a1=five c2 m5 v3; PUT a2=five c3 m5 v3
                 """);
     }
 
     @Test
-    void fragments_are_messages_of_their_own() {
+    void each_fragment_is_a_separate_message() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -79,7 +79,7 @@ class WatchLongRevisionTest {
     }
 
     @Test
-    void a_watcher_that_lags_behind_gets_it_as_well() {
+    void unsynced_watcher_gets_a_chunked_response() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -97,7 +97,7 @@ class WatchLongRevisionTest {
     }
 
     @Test
-    void fragments_deliver_all_that_their_header_covers_although_a_compaction_overtakes_them() {
+    void fragments_cover_their_header_revision_despite_a_compaction() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -105,14 +105,14 @@ class WatchLongRevisionTest {
                 > delrange a b
                 > put a1 6
                 > put b 7
-                > s room 1
+                > s allow 1
                 > s create a to=b start=5 fragment
                 s 0 created @7
                 s 0 @6 DELETE a1 m5 ...
                 > put a2 8
                 > compact 8 drop
                 > wait 15000
-                > s room all
+                > s allow all
                 s 0 @6 DELETE a2 m5 ...
                 s 0 @6 DELETE a3 m5 ...
                 s 0 @6 PUT a1=6 c6 m6 v1
@@ -121,7 +121,7 @@ class WatchLongRevisionTest {
     }
 
     @Test
-    void a_watcher_of_little_in_it_gets_that_at_once() {
+    void watcher_with_few_matches_in_a_large_revision_is_served_immediately() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -143,7 +143,7 @@ class WatchLongRevisionTest {
     }
 
     @Test
-    void nothing_else_is_said_on_the_stream_until_its_end() {
+    void other_responses_wait_for_the_last_chunk() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -153,7 +153,7 @@ class WatchLongRevisionTest {
                 s 1 created @5
                 > s create b id=2
                 s 2 created @5
-                > s room 2
+                > s allow 2
                 > delrange a c
                 s 2 @6 DELETE b m6
                 s 1 @6 (36) DELETE a1 m6 +
@@ -161,7 +161,7 @@ class WatchLongRevisionTest {
                 > s create c id=3
                 > s cancel 2
                 > s progress
-                > s room all
+                > s allow all
                 s     DELETE a2 m6 +
                 s     DELETE a3 m6
                 s 3 created @7
@@ -171,7 +171,7 @@ class WatchLongRevisionTest {
     }
 
     @Test
-    void a_watcher_that_is_canceled_before_gets_nothing() {
+    void watcher_canceled_before_the_first_chunk_gets_nothing() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -179,16 +179,16 @@ class WatchLongRevisionTest {
                 > put b 5
                 > s create a to=b id=1
                 s 1 created @5
-                > s room 0
+                > s allow 0
                 > delrange a c
                 > s cancel 1
                 s 1 canceled @6
-                > s room all
+                > s allow all
                 """);
     }
 
     @Test
-    void a_compaction_that_follows_at_once_takes_nothing_away() {
+    void immediate_compaction_loses_no_chunks() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -208,7 +208,7 @@ class WatchLongRevisionTest {
     }
 
     @Test
-    void a_client_that_stops_in_the_middle_does_not_keep_old_files_for_ever() {
+    void stream_stalled_inside_a_response_fails_after_a_minute() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -216,7 +216,7 @@ class WatchLongRevisionTest {
                 > put b 5
                 > s create a to=b id=1
                 s 1 created @5
-                > s room 1
+                > s allow 1
                 > delrange a c
                 s 1 @6 (36) DELETE a1 m6 +
                 > wait 59000
@@ -226,7 +226,7 @@ class WatchLongRevisionTest {
     }
 
     @Test
-    void one_that_did_not_read_before_stays_stalled_though_its_response_is_given_up_every_minute() {
+    void stream_stays_stalled_while_its_unsent_response_is_retried() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -234,7 +234,7 @@ class WatchLongRevisionTest {
                 > put b 5
                 > s create a to=b id=1
                 s 1 created @5
-                > s room 0
+                > s allow 0
                 > delrange a c
                 > wait 45000
                 """);
@@ -243,7 +243,7 @@ class WatchLongRevisionTest {
             assertThat(script.counters().stalled).isEqualTo(1);
         }
         script.check("""
-                > s room all
+                > s allow all
                 s 1 @6 (36) DELETE a1 m6 +
                 s     DELETE a2 m6 +
                 s     DELETE a3 m6
@@ -253,7 +253,7 @@ class WatchLongRevisionTest {
     }
 
     @Test
-    void one_that_reads_slowly_is_left_alone() {
+    void slow_reader_is_not_timed_out() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -261,20 +261,20 @@ class WatchLongRevisionTest {
                 > put b 5
                 > s create a to=b id=1
                 s 1 created @5
-                > s room 1
+                > s allow 1
                 > delrange a c
                 s 1 @6 (36) DELETE a1 m6 +
                 > wait 59000
-                > s room 1
+                > s allow 1
                 s     DELETE a2 m6 +
                 > wait 59000
-                > s room 1
+                > s allow 1
                 s     DELETE a3 m6
                 """);
     }
 
     @Test
-    void nor_does_one_that_comes_while_it_waits_for_room() {
+    void compaction_during_backpressure_loses_no_chunks() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -284,13 +284,13 @@ class WatchLongRevisionTest {
                 s 1 created @5
                 > s create b id=2
                 s 2 created @5
-                > s room 1
+                > s allow 1
                 > delrange a c
                 s 2 @6 DELETE b m6
                 > put c 7
                 > compact 7 drop
                 > wait 5000
-                > s room all
+                > s allow all
                 s 1 @6 (36) DELETE a1 m6 +
                 s     DELETE a2 m6 +
                 s     DELETE a3 m6
@@ -298,7 +298,7 @@ class WatchLongRevisionTest {
     }
 
     @Test
-    void one_that_was_measured_and_finds_no_room_is_looked_for_again() {
+    void aborted_response_is_read_again_and_notices_compaction() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -308,11 +308,11 @@ class WatchLongRevisionTest {
                 s 1 created @5
                 > s create b id=2
                 s 2 created @5
-                > s room 1
+                > s allow 1
                 > hold
                 > delrange a b
                 """);
-        runLoop(); // a reader is to measure now
+        runLoop(); // submits the measuring read
         script.puts(1, _ -> "b");
         runLoop();
         assertThat(script.takeOutput()).containsExactly("s 2 @7 PUT b=7 c5 m7 v2");
@@ -320,19 +320,19 @@ class WatchLongRevisionTest {
                 > run
                 > compact 7 drop
                 > wait 75000
-                > s room all
+                > s allow all
                 s 1 canceled @0 compact_revision 7
                 """);
     }
 
     private void runLoop() {
         while (script.loop().runOne()) {
-            // the readers wait
+            // the history reader does not run
         }
     }
 
     @Test
-    void one_that_compaction_overtakes_in_the_middle_gets_the_rest() {
+    void started_response_is_completed_despite_a_compaction() {
         script.check("""
                 > put a1 2
                 > put a2 3
@@ -340,12 +340,12 @@ class WatchLongRevisionTest {
                 > put b 5
                 > s create a to=b id=1 prev
                 s 1 created @5
-                > s room 1
+                > s allow 1
                 > delrange a c
                 s 1 @6 (81) DELETE a1 m6 was a1=2 c2 m2 v1 +
                 > put c 7
                 > compact 7 drop
-                > s room all
+                > s allow all
                 s     DELETE a2 m6 was a2=3 c3 m3 v1 +
                 s     DELETE a3 m6 was a3=4 c4 m4 v1
                 > put a1 8
