@@ -1,13 +1,13 @@
-# Sourced by bin/nightjar, and by ./nightjar in a clone:  become ARGUMENT...  puts the JVM in the place of the shell, so that
-# signals reach it. Wants
-#   java             the program
-#   options          the directory of this file, with the options of the JVM
-#   jars             the directory of server.jar and ctl.jar
-#   server_archive   classes that were loaded and linked in a training run, which make a start twice as fast.
-#   client_archive   Each fits one JVM and one jar; without it everything works, only slower.
+# Sourced by bin/nightjar, and by ./nightjar in a source checkout. `launch ARGUMENT...` replaces the shell with the JVM, so
+# that signals reach it. Requires these variables:
+#   java               the java executable
+#   options            the directory of this file and the JVM option files
+#   jars               the directory of server.jar and ctl.jar
+#   server_aot_cache   AOT caches from the training run, which halve the startup time. Each is specific to one JVM
+#   client_aot_cache   and one jar, and is optional.
 
-# Sets classes, the directory of the jars by a path that is right wherever they lie. An archive knows its jar by the path that
-# it had in training, and Java looks for each class whether that is still there: if not, the server takes 4 MB more.
+# Sets $classes to a path of the jar directory that is independent of the installation directory. The AOT cache records the
+# jar's path during training; if that path does not exist at run time, the server uses 4 MB more memory.
 find_classes() {
   classes=$jars
   if [ -e /proc/self/fd ]; then
@@ -16,35 +16,35 @@ find_classes() {
   fi
 }
 
-become() {
+launch() {
   case "${1:-} ${2:-}" in
     "ctl "*)
       shift
-      become_client "$@"
+      exec_client "$@"
       ;;
-    "snapshot save") become_client "$@" ;; # asks a server; what else there is of snapshots works on files
+    "snapshot save") exec_client "$@" ;; # needs a server; the other snapshot commands work on files
   esac
-  become_server "$@"
+  exec_server "$@"
 }
 
-become_server() {
+exec_server() {
   find_classes
   set -- -cp "$classes/server.jar" dev.nightjar.launcher.Main "$@"
-  # A variable's words are options of the JVM, so they are meant to be split.
+  # Word splitting is intended: the variable can hold several JVM options.
   # shellcheck disable=SC2086
   set -- ${NIGHTJAR_JAVA_OPTS:-} "$@"
   case ${NIGHTJAR_JAVA_OPTS:-} in
-    *-Xmx* | *-XX:MaxHeapSize*) ;; # which may be less
-    *) set -- -XX:InitialHeapSize=128m -XX:MinHeapSize=128m "$@" ;; # room for recent history without constant marking
+    *-Xmx* | *-XX:MaxHeapSize*) ;; # the maximum may be below the default minimum
+    *) set -- -XX:InitialHeapSize=128m -XX:MinHeapSize=128m "$@" ;; # fits recent history without continuous GC marking
   esac
-  if [ -e "$server_archive" ]; then set -- "-XX:AOTCache=$server_archive" "$@"; fi
+  if [ -e "$server_aot_cache" ]; then set -- "-XX:AOTCache=$server_aot_cache" "$@"; fi
   if [ -e /proc/self ]; then set -- "@$options/linux.options" "$@"; fi
   exec "$java" "@$options/common.options" "@$options/server.options" "$@"
 }
 
-become_client() {
+exec_client() {
   find_classes
   set -- -cp "$classes/ctl.jar" dev.nightjar.ctl.Ctl "$@"
-  if [ -e "$client_archive" ]; then set -- "-XX:AOTCache=$client_archive" "$@"; fi
+  if [ -e "$client_aot_cache" ]; then set -- "-XX:AOTCache=$client_aot_cache" "$@"; fi
   exec "$java" "@$options/common.options" "@$options/client.options" "$@"
 }
