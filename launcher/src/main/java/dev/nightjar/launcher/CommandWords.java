@@ -12,21 +12,21 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * The words behind a command that works on files. Read as etcd's tools do: {@code --flag value} or {@code
- * --flag=value}, in any place. An immutable value.
+ * The parsed arguments of a subcommand. As in etcd's tools, flags are written as {@code --flag value} or
+ * {@code --flag=value} and can appear anywhere.
  *
- * @param words those that are no flags
- * @param flags the others, by name
+ * @param words the positional arguments
+ * @param flags the flag values, by long name
  */
 record CommandWords(List<String> words, Map<String, String> flags) {
     private static final String HELP = "help";
     private static final Map<String, String> SHORT = Map.of("w", "write-out", "h", HELP);
 
     /**
-     * Reads a command line, which may always ask for help.
+     * Parses the arguments. {@code --help} is always accepted.
      *
-     * @param withValue flags that have a value
-     * @param switches flags that may stand alone
+     * @param withValue the flags that require a value
+     * @param switches the boolean flags
      */
     static CommandWords read(List<String> arguments, Set<String> withValue, Set<String> switches)
             throws ConfigException {
@@ -66,5 +66,15 @@ record CommandWords(List<String> words, Map<String, String> flags) {
 
     String value(String flag, String otherwise) {
         return flags.getOrDefault(flag, otherwise);
+    }
+
+    /** Returns the value of {@code --write-out}, which must be one of {@code formats}; the first is the default. */
+    String outputFormat(String... formats) throws ConfigException {
+        String format = value("write-out", formats[0]);
+        if (!List.of(formats).contains(format)) {
+            throw new ConfigException(
+                    "unknown output format \"" + format + "\"; expected one of " + String.join(", ", formats));
+        }
+        return format;
     }
 }

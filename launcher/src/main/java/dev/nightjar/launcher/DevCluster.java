@@ -8,6 +8,9 @@ import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,10 +23,14 @@ import java.util.concurrent.Executors;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** The members of one cluster, all in this process and on the loopback interface. Not thread-safe. */
+/** A cluster whose members all run in this process and listen on the loopback interface. Not thread-safe. */
 final class DevCluster implements AutoCloseable {
-    /** The ports of one member. */
     record Ports(int client, int peer) {}
+
+    /** The data directory of the training cluster. Set only by the training run, which also deletes it. */
+    private static final String DIRECTORY_PROPERTY = "nightjar.training";
+
+    private static final int TRAINING_MEMBERS = 3;
 
     private final List<ServerConfig> configs;
     private final Map<Integer, NightjarServer> members = new ConcurrentHashMap<>();
@@ -33,9 +40,9 @@ final class DevCluster implements AutoCloseable {
     }
 
     /**
-     * Starts the members and waits until all of them serve.
+     * Starts the members and waits until all of them are serving.
      *
-     * @throws StartFailure if one cannot start; none runs then
+     * @throws StartFailure if a member fails to start; the others are stopped
      */
     static DevCluster start(Path directory, List<Ports> ports) throws StartFailure {
         String initialCluster = IntStream.range(0, ports.size())
@@ -52,6 +59,34 @@ final class DevCluster implements AutoCloseable {
         } catch (StartFailure e) {
             cluster.close();
             throw e;
+        }
+    }
+
+    /**
+     * During the training run for the AOT cache, starts a cluster and restarts its leader, so that the cache covers
+     * bootstrap, election and recovery. Does nothing otherwise.
+     */
+    static void runIfRequested() throws StartFailure {
+        String directory = System.getProperty(DIRECTORY_PROPERTY);
+        if (directory != null) {
+            try (DevCluster cluster = start(Path.of(directory), freePorts(TRAINING_MEMBERS))) {
+                cluster.restartLeader();
+            }
+        }
+    }
+
+    /** Keeps each socket open until all are bound, so that the ports differ. */
+    private static List<Ports> freePorts(int members) throws StartFailure {
+        if (members == 0) {
+            return new ArrayList<>();
+        }
+        try (ServerSocket client = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+                ServerSocket peer = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            List<Ports> ports = freePorts(members - 1);
+            ports.add(new Ports(client.getLocalPort(), peer.getLocalPort()));
+            return ports;
+        } catch (IOException e) {
+            throw new StartFailure("no free port: " + e.getMessage(), e);
         }
     }
 
@@ -92,7 +127,7 @@ final class DevCluster implements AutoCloseable {
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new StartFailure("interrupted while the members start", e);
+            throw new StartFailure("interrupted while starting the members", e);
         } catch (ExecutionException e) {
             throw e.getCause() instanceof StartFailure failure
                     ? failure

@@ -17,30 +17,25 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** {@code nightjar dev-cluster}: a {@link DevCluster} until a signal comes. Main thread. */
+/** {@code nightjar dev-cluster}: runs a three-member {@link DevCluster} until the process is stopped. */
 final class DevClusterCommand {
 
-    /** The word by which the program knows it. */
     static final String NAME = "dev-cluster";
 
-    /** Where etcd's own guides have a cluster on one machine. */
+    /** The ports that etcd's documentation uses for a local cluster. */
     private static final List<Ports> PORTS =
             List.of(new Ports(2379, 2380), new Ports(22379, 22380), new Ports(32379, 32380));
 
     private static final String USAGE = """
-            Run a cluster of three members in one process, to try things out. They listen for clients on the ports
-            2379, 22379 and 32379 of this machine, and for each other on 2380, 22380 and 32380.
+            Run a three-member cluster in one process, for development. The members listen on localhost, for clients on
+            ports 2379, 22379 and 32379, and for peers on ports 2380, 22380 and 32380.
 
             Usage:
 
               nightjar dev-cluster [--data-dir DIR]
 
-            DIR keeps the data for the next time; without it that is dev-cluster in the working directory.
+            The data is kept in DIR across runs. Default: dev-cluster in the working directory.
             """;
-
-    private static final int OK = 0;
-    private static final int FAILED = 1;
-    private static final int MALFORMED = 2;
 
     private final PrintStream out;
     private final PrintStream err;
@@ -50,13 +45,13 @@ final class DevClusterCommand {
         this.err = err;
     }
 
-    /** Does what is asked; returns the exit code, or -1 if the members run now. */
+    /** Returns the exit code, or {@link Main#KEEP_RUNNING} if the cluster has started. */
     int run(List<String> arguments) {
         try {
             CommandWords line = CommandWords.read(arguments, Set.of("data-dir"), Set.of());
             if (line.help()) {
                 out.print(USAGE);
-                return OK;
+                return Main.EXIT_OK;
             }
             if (!line.words().isEmpty()) {
                 throw new ConfigException("unknown argument \"" + line.words().getFirst() + "\"");
@@ -65,13 +60,13 @@ final class DevClusterCommand {
         } catch (ConfigException e) {
             err.println("nightjar dev-cluster: " + e.getMessage());
             err.print(USAGE);
-            return MALFORMED;
+            return Main.EXIT_USAGE;
         }
     }
 
     private int start(Path directory) {
         try {
-            Logging.start(new ServerConfig.Log(LogLevel.WARN, ServerConfig.LogFormat.CONSOLE, List.of("stderr"), null));
+            Logging.startOnStderr(LogLevel.WARN, ServerConfig.LogFormat.CONSOLE);
             DevCluster cluster = DevCluster.start(directory, PORTS);
             Signals.install(signal -> {
                 cluster.close();
@@ -79,15 +74,15 @@ final class DevClusterCommand {
             });
         } catch (IOException e) {
             err.println("nightjar dev-cluster: " + e.getMessage());
-            return FAILED;
+            return Main.EXIT_FAILURE;
         } catch (StartFailure e) {
-            err.println("nightjar dev-cluster: a member cannot start: " + e.getMessage());
-            return FAILED;
+            err.println("nightjar dev-cluster: failed to start a member: " + e.getMessage());
+            return Main.EXIT_FAILURE;
         }
         String endpoints =
                 PORTS.stream().map(ports -> "localhost:" + ports.client()).collect(Collectors.joining(","));
-        out.println("Three members serve, data in " + directory.toAbsolutePath() + "; stop with Ctrl-C. Try");
+        out.println("Started three members with data in " + directory.toAbsolutePath() + ". Stop with Ctrl-C. Try:");
         out.println("  nightjar ctl --endpoints=" + endpoints + " endpoint status");
-        return -1;
+        return Main.KEEP_RUNNING;
     }
 }

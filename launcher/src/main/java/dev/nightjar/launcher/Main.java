@@ -4,7 +4,6 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.launcher.log.LogMarkers;
 import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.config.CommandLine;
 import dev.nightjar.server.config.LogLevel;
@@ -19,36 +18,34 @@ import java.security.Security;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.spi.LoggingEventBuilder;
 
 /**
- * The program. Runs on the main thread, which then waits for ever: the process ends by a signal. With
- * {@code store} as the first word it looks at files instead, see {@link StoreCommand}.
+ * The entry point of the {@code nightjar} command. Runs a subcommand, or starts a server and waits until a signal ends
+ * the process.
  *
- * <p>Exit codes: 0 for help and version, 1 for settings that cannot be used and servers that cannot start, 2 for a
- * command line that cannot be read and an unknown log level, 143 and 130 after SIGTERM and SIGINT.
+ * <p>The exit codes follow etcd: 0 for help and version, 1 for an invalid configuration or a failed start, 2 for a
+ * malformed command line or an unknown log level, 143 after SIGTERM and 130 after SIGINT.
  */
 public final class Main {
-    private static final int OK = 0;
-    private static final int FAILED = 1;
-    private static final int MALFORMED = 2;
+    static final int EXIT_OK = 0;
+    static final int EXIT_FAILURE = 1;
+    static final int EXIT_USAGE = 2;
 
-    /** How often to look how many file descriptors are open, which takes longer the more there are. */
+    /** Returned instead of an exit code while a server is running. */
+    static final int KEEP_RUNNING = -1;
+
+    /** The check is infrequent because its cost grows with the number of open descriptors. */
     private static final int DESCRIPTORS_SECONDS = 30;
 
-    /** Other programs within etcd's. */
-    private static final Set<String> PROXIES = Set.of("gateway", "grpc-proxy");
-
-    private final Launcher launcher;
+    private final ServerProcess.Launcher launcher;
     private final PrintStream out;
     private final PrintStream err;
 
-    Main(Launcher launcher, PrintStream out, PrintStream err) {
+    Main(ServerProcess.Launcher launcher, PrintStream out, PrintStream err) {
         this.launcher = launcher;
         this.out = out;
         this.err = err;
@@ -58,38 +55,39 @@ public final class Main {
         // The JVM's DNS cache (30 s, and 10 s for failures) is too slow for a member that restarts with a new address.
         Security.setProperty("networkaddress.cache.ttl", "0");
         Security.setProperty("networkaddress.cache.negative.ttl", "0");
-        Main program = new Main(new NightjarLauncher(), System.out, System.err);
+        Main program = new Main(new ServerProcess.NightjarLauncher(), System.out, System.err);
         Logging.takePrintedLines();
         int code = program.run(List.of(arguments), System.getenv());
-        if (code >= 0) {
+        if (code != KEEP_RUNNING) {
             System.exit(code);
         }
-        CountDownLatch never = new CountDownLatch(1);
         ProcessLimits limits = new ProcessLimits();
-        while (!never.await(DESCRIPTORS_SECONDS, TimeUnit.SECONDS)) {
+        while (true) {
+            TimeUnit.SECONDS.sleep(DESCRIPTORS_SECONDS);
             limits.watch();
         }
     }
 
-    /** Does what is asked; returns the exit code, or -1 if a server runs now. */
+    /** Returns the exit code, or {@link #KEEP_RUNNING} if a server has started. */
     int run(List<String> arguments, Map<String, String> environment) {
-        if (!arguments.isEmpty() && arguments.getFirst().equals(StoreCommand.NAME)) {
-            return new StoreCommand(out, err).run(arguments.subList(1, arguments.size()), environment);
-        }
-        if (!arguments.isEmpty() && PROXIES.contains(arguments.getFirst())) {
-            err.println("nightjar has no " + arguments.getFirst()
-                    + ": let clients dial the server itself, or put etcd's own " + arguments.getFirst()
-                    + " in front of it");
-            return FAILED;
-        }
-        if (!arguments.isEmpty() && arguments.getFirst().equals(DevClusterCommand.NAME)) {
-            return new DevClusterCommand(out, err).run(arguments.subList(1, arguments.size()));
-        }
-        if (!arguments.isEmpty() && arguments.getFirst().equals(SnapshotCommand.NAME)) {
-            return new SnapshotCommand(out, err).run(arguments.subList(1, arguments.size()));
-        }
+        String command = arguments.isEmpty() ? "" : arguments.getFirst();
+        List<String> rest = arguments.subList(Math.min(1, arguments.size()), arguments.size());
+        return switch (command) {
+            case StoreCommand.NAME -> new StoreCommand(out, err).run(rest, environment);
+            case SnapshotCommand.NAME -> new SnapshotCommand(out, err).run(rest);
+            case DevClusterCommand.NAME -> new DevClusterCommand(out, err).run(rest);
+            case "gateway", "grpc-proxy" -> {
+                err.println("nightjar does not implement " + command + ": connect clients directly, or run etcd's "
+                        + command + " in front of it");
+                yield EXIT_FAILURE;
+            }
+            default -> runServer(arguments, environment);
+        };
+    }
+
+    private int runServer(List<String> arguments, Map<String, String> environment) {
         StartRequest request = CommandLine.read(arguments, environment);
-        // Kept out of the switch: one over types makes a class when it is first used, and every start comes this way.
+        // Not part of the switch, because a pattern switch generates a class on first use, which slows startup.
         if (request instanceof StartRequest.Serve serve) {
             return serve(serve, arguments, new ServiceManager(environment));
         }
@@ -97,52 +95,52 @@ public final class Main {
             case StartRequest.Help _ -> {
                 err.println(Usage.summary());
                 out.print(Usage.flags());
-                yield OK;
+                yield EXIT_OK;
             }
             case StartRequest.Version _ -> {
                 out.print(version());
-                yield OK;
+                yield EXIT_OK;
             }
             case StartRequest.Malformed malformed -> {
                 err.println(malformed.message());
                 err.print(Usage.summary());
-                yield MALFORMED;
+                yield EXIT_USAGE;
             }
             case StartRequest.Unusable unusable -> {
                 logEarly(unusable.notices());
-                yield FAILED;
+                yield EXIT_FAILURE;
             }
             case StartRequest.Panic panic -> {
                 logEarly(panic.notices());
                 err.println("panic: " + panic.message());
-                yield MALFORMED;
+                yield EXIT_USAGE;
             }
         };
     }
 
     private int serve(StartRequest.Serve serve, List<String> arguments, ServiceManager manager) {
         if (!startLog(serve.config().log())) {
-            return FAILED;
+            return EXIT_FAILURE;
         }
-        launcher.prepare(); // not before, as it may log
+        launcher.prepare(); // may log, so logging must be configured first
         serve.notices().forEach(Main::log);
         ServerProcess process = new ServerProcess(
                 launcher,
                 serve.config(),
-                code -> System.exit(ProcessHandle.current().pid() == 1 ? OK : code));
+                code -> System.exit(ProcessHandle.current().pid() == 1 ? EXIT_OK : code));
         Signals.install(signal -> {
             manager.tell(ServiceManager.STOPPING);
             process.stop(signal);
         });
         if (!process.start(arguments)) {
-            return FAILED;
+            return EXIT_FAILURE;
         }
         manager.tell(ServiceManager.READY);
         ProcessLimits.look();
-        return -1;
+        return KEEP_RUNNING;
     }
 
-    /** Logs what is told while the settings of the log itself are not known. */
+    /** Logs to standard error when the logging configuration is not available. */
     private void logEarly(List<StartRequest.Notice> notices) {
         if (!notices.isEmpty()
                 && startLog(new ServerConfig.Log(LogLevel.INFO, LogFormat.JSON, List.of("stderr"), null))) {
@@ -161,14 +159,14 @@ public final class Main {
         Thread.setDefaultUncaughtExceptionHandler((thread, failure) -> log.atError()
                 .addKeyValue("thread", thread.getName())
                 .setCause(failure)
-                .log("a thread ended by an exception"));
+                .log("uncaught exception"));
         return true;
     }
 
-    /** Says on standard error, in the usual form, that the log that was asked for cannot be had. */
+    /** Reports on standard error, in the usual log format, that the configured output cannot be opened. */
     private void tellWithout(IOException failure) {
         try {
-            Logging.start(new ServerConfig.Log(LogLevel.INFO, LogFormat.JSON, List.of("stderr"), null));
+            Logging.startOnStderr(LogLevel.INFO, LogFormat.JSON);
             LoggerFactory.getLogger(Main.class)
                     .atWarn()
                     .addKeyValue("error", failure.getMessage())
@@ -185,8 +183,8 @@ public final class Main {
             case INFO -> log.atInfo();
             case WARN -> log.atWarn();
             case ERROR -> log.atError();
-            case PANIC -> log.atError().addMarker(LogMarkers.PANIC);
-            case FATAL -> log.atError().addMarker(LogMarkers.FATAL);
+            case PANIC -> log.atError().addMarker(Logging.PANIC);
+            case FATAL -> log.atError().addMarker(Logging.FATAL);
         };
         for (Map.Entry<String, String> field : notice.fields().entrySet()) {
             line = line.addKeyValue(field.getKey(), field.getValue());
@@ -194,13 +192,16 @@ public final class Main {
         line.log(notice.message());
     }
 
-    /** The machine's kind, as Go calls it. */
+    /** Returns the CPU architecture under its Go name. */
     static String architecture() {
         String machine = System.getProperty("os.arch");
         return machine.equals("aarch64") ? "arm64" : machine;
     }
 
-    /** Four lines of the form that callers of etcd parse, and one of our own. The start script prints the same. */
+    /**
+     * Returns the four lines that tools parse from {@code etcd --version}, plus Nightjar's version. The
+     * {@code nightjar} script prints the same text.
+     */
     static String version() {
         String system = System.getProperty("os.name").toLowerCase(Locale.ROOT);
         return String.join(

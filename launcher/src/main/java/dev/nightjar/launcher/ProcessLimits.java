@@ -9,19 +9,18 @@ import java.lang.management.ManagementFactory;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Warns when the system gives the process less than a server needs. Used by the main thread. */
+/** Warns about low file descriptor and heap limits. Not thread-safe; confined to the main thread. */
 final class ProcessLimits {
     private static final Logger LOG = LoggerFactory.getLogger(ProcessLimits.class);
 
-    /** Each client takes one, and the server itself some. */
     static final long LEAST_DESCRIPTORS = 1024;
 
-    /** The start script asks for as much. */
+    /** Matches the minimum heap size that the start script sets. */
     static final long LEAST_HEAP_BYTES = 128L << 20;
 
     private boolean told;
 
-    /** Looks at the limits once, after the start. */
+    /** Checks the limits; called once after startup. */
     static void look() {
         if (ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean system) {
             lookAt(system.getMaxFileDescriptorCount(), Runtime.getRuntime().maxMemory());
@@ -34,27 +33,26 @@ final class ProcessLimits {
                     .addKeyValue("limit", descriptors)
                     .addKeyValue("recommended-limit", LEAST_DESCRIPTORS)
                     .addKeyValue(
-                            "hint",
-                            "each client takes one; raise it with ulimit -n, or LimitNOFILE in a unit of systemd")
-                    .log("the limit of file descriptors is low");
+                            "hint", "each connection uses one; raise the limit with ulimit -n or systemd's LimitNOFILE")
+                    .log("file descriptor limit is low");
         }
         if (heapBytes < LEAST_HEAP_BYTES) {
             LOG.atWarn()
                     .addKeyValue("heap-bytes", heapBytes)
                     .addKeyValue("recommended-heap-bytes", LEAST_HEAP_BYTES)
-                    .addKeyValue("hint", "give the machine or the container more memory, or Java more of it by -Xmx")
-                    .log("there is little memory");
+                    .addKeyValue("hint", "add memory to the machine or container, or raise -Xmx")
+                    .log("maximum heap size is low");
         }
     }
 
-    /** Looks how many file descriptors are open; to be called again and again. */
+    /** Checks the number of open file descriptors; called periodically. */
     void watch() {
         if (ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean system) {
             watch(system.getOpenFileDescriptorCount(), system.getMaxFileDescriptorCount());
         }
     }
 
-    /** Warns once when four fifths are reached, and again only if it was better in between. */
+    /** Warns each time the usage rises to 80% of the limit. */
     void watch(long used, long limit) {
         boolean many = used >= limit / 5 * 4;
         if (many && !told) {

@@ -4,7 +4,10 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.launcher.log.LogMarkers;
+import static dev.nightjar.server.config.ServerUrl.texts;
+
+import dev.nightjar.launcher.log.Logging;
+import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartFailure;
 import dev.nightjar.server.config.CommandLine;
 import dev.nightjar.server.config.ConfigException;
@@ -17,6 +20,7 @@ import dev.nightjar.server.node.datadir.MemberRemovedException;
 import dev.nightjar.wire.server.WireServer.ListenException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntConsumer;
@@ -26,31 +30,73 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The life of one server process, told in etcd's log lines. {@link #start} runs on the main thread, {@link #stop} on
- * the signal thread; the two meet in {@link #running}.
+ * Starts and stops the server of this process, and logs its lifecycle with etcd's messages. {@link #start} runs on the
+ * main thread and {@link #stop} on a signal thread.
  */
 final class ServerProcess {
     private static final Logger LOG = LoggerFactory.getLogger(ServerProcess.class);
 
-    private static final int OK = 0;
-    private static final int FAILED = 1;
+    /** Starts the server. Tests substitute a stub. */
+    @FunctionalInterface
+    interface Launcher {
+        /** Starts background initialization that does not need the configuration; does not block. */
+        default void prepare() {}
+
+        /** Returns once the server is serving. An exception's message is shown to the operator. */
+        RunningServer start(ServerConfig config) throws Exception;
+    }
+
+    /**
+     * A started server. The URLs have the ports that were actually bound.
+     *
+     * @param httpUrls the HTTP-only client listeners; empty if {@code clientUrls} serve both gRPC and HTTP
+     * @param stopped completes with the reason if the server stops by itself
+     * @param close stops the server and returns once its files are synced and its ports are released
+     */
+    record RunningServer(
+            String memberId,
+            List<ServerUrl> clientUrls,
+            List<ServerUrl> httpUrls,
+            List<ServerUrl> metricsUrls,
+            List<ServerUrl> peerUrls,
+            CompletionStage<Throwable> stopped,
+            Runnable close) {}
+
+    /** Starts a real server. */
+    static final class NightjarLauncher implements Launcher {
+        @Override
+        public void prepare() {
+            NightjarServer.prepare();
+        }
+
+        @Override
+        public RunningServer start(ServerConfig config) throws StartFailure {
+            DevCluster.runIfRequested();
+            NightjarServer server = NightjarServer.start(config, new Metrics());
+            return new RunningServer(
+                    server.memberId(),
+                    server.clientUrls(),
+                    server.httpUrls(),
+                    server.metricsUrls(),
+                    server.peerUrls(),
+                    server.stopped(),
+                    server::close);
+        }
+    }
 
     private final Launcher launcher;
     private final ServerConfig config;
     private final IntConsumer exit;
-    private final AtomicReference<Launcher.@Nullable Running> running = new AtomicReference<>();
+    private final AtomicReference<@Nullable RunningServer> running = new AtomicReference<>();
     private final AtomicBoolean stopping = new AtomicBoolean();
 
-    /**
-     * @param exit ends the process with a code
-     */
     ServerProcess(Launcher launcher, ServerConfig config, IntConsumer exit) {
         this.launcher = launcher;
         this.config = config;
         this.exit = exit;
     }
 
-    /** Starts the server; false if that failed, and the reason is logged. */
+    /** Starts the server. Logs the reason and returns false if that fails. */
     boolean start(List<String> arguments) {
         LOG.atInfo()
                 .addKeyValue("args", withProgram(CommandLine.redactSecrets(arguments)))
@@ -64,9 +110,9 @@ final class ServerProcess {
                 .log("configuring client listeners");
         StartLine.write(LOG.atInfo(), config, initialized);
         try {
-            Launcher.Running server = launcher.start(config, new Metrics());
+            RunningServer server = launcher.start(config);
             running.set(server);
-            server.onFailure(this::fail);
+            var _ = server.stopped().thenAccept(this::fail);
             tellReady(server);
             return true;
         } catch (Exception e) {
@@ -78,40 +124,40 @@ final class ServerProcess {
     }
 
     /**
-     * Stops the server and ends the process. A signal before the server is up ends the process at once, which the files
-     * must stand at any time anyway; a second signal does nothing.
+     * Stops the server and exits. A signal during startup exits immediately, which is safe because the files must
+     * survive a crash at any point. Further signals are ignored.
      */
     void stop(Signals.Stop signal) {
         if (stopping.getAndSet(true)) {
             return;
         }
         LOG.atInfo().addKeyValue("signal", signal.text()).log("received signal; shutting down");
-        Launcher.Running server = running.get();
+        RunningServer server = running.get();
         if (server != null) {
             closing("closing etcd server");
-            server.close();
+            server.close().run();
             closing("closed etcd server");
         }
         exit.accept(signal.exitCode());
     }
 
     /**
-     * The server cannot go on: nothing more is acknowledged, and a restart recovers what was; unless the member was
-     * removed, which is no failure.
+     * Exits because the server has stopped by itself; a restart recovers all acknowledged writes. Removal from the
+     * cluster is a normal exit.
      */
     private void fail(Throwable cause) {
         if (stopping.get()) {
-            LOG.atWarn().addKeyValue("error", cause.toString()).log("the server failed as it was being stopped");
+            LOG.atWarn().addKeyValue("error", cause.toString()).log("the server failed during shutdown");
             return;
         }
         if (cause instanceof MemberRemovedException) {
             LOG.atWarn().addKeyValue("error", cause.getMessage()).log("server error");
             LOG.warn("data-dir used by this member must be removed");
-            exit.accept(OK);
+            exit.accept(Main.EXIT_OK);
             return;
         }
-        LOG.atError().addMarker(LogMarkers.FATAL).setCause(cause).log("the server failed");
-        exit.accept(FAILED);
+        LOG.atError().addMarker(Logging.FATAL).setCause(cause).log("the server failed");
+        exit.accept(Main.EXIT_FAILURE);
     }
 
     private void closing(String message) {
@@ -134,7 +180,7 @@ final class ServerProcess {
         return initialized;
     }
 
-    private void tellReady(Launcher.Running server) {
+    private void tellReady(RunningServer server) {
         LOG.atInfo()
                 .addKeyValue("local-member-id", server.memberId())
                 .addKeyValue("initial-advertise-peer-urls", texts(config.peer().advertiseUrls()))
@@ -169,8 +215,8 @@ final class ServerProcess {
     private void tellFailure(Exception failure) {
         String message = String.valueOf(failure.getMessage());
         if (!message.contains("--initial-cluster ") && !message.contains("--initial-cluster=")) {
-            var line = LOG.atError().addMarker(LogMarkers.FATAL);
-            // What is expected to go wrong is told in a sentence; only what is not needs the place in the code.
+            var line = LOG.atError().addMarker(Logging.FATAL);
+            // Only unexpected failures are logged with a stack trace.
             boolean expected = failure instanceof StartFailure
                     || failure instanceof ConfigException
                     || failure instanceof ListenException;
@@ -189,9 +235,5 @@ final class ServerProcess {
 
     private static List<String> withProgram(List<String> arguments) {
         return Stream.concat(Stream.of("nightjar"), arguments.stream()).toList();
-    }
-
-    private static List<String> texts(List<ServerUrl> urls) {
-        return ServerUrl.texts(urls);
     }
 }

@@ -12,10 +12,7 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Tells systemd, or whatever else has set {@code NOTIFY_SOCKET}, how the process is: one datagram each time. Any
- * thread.
- */
+/** Reports the process state to systemd with the {@code sd_notify} protocol. Thread-safe. */
 final class ServiceManager {
     private static final Logger LOG = LoggerFactory.getLogger(ServiceManager.class);
 
@@ -28,12 +25,12 @@ final class ServiceManager {
         socketName = environment.getOrDefault("NOTIFY_SOCKET", "");
     }
 
-    /** Sends {@code state}; does nothing if nobody has asked for it. */
+    /** Sends a state as one datagram; does nothing if {@code NOTIFY_SOCKET} is not set. */
     void tell(String state) {
         if (socketName.isEmpty()) {
             return;
         }
-        // A name without a file begins with a zero byte, which no variable can hold.
+        // "@" stands for the leading zero byte of an abstract socket name.
         String name = socketName.startsWith("@") ? "\0" + socketName.substring(1) : socketName;
         byte[] bytes = state.getBytes(StandardCharsets.US_ASCII);
         ByteBuffer datagram = ByteBuffer.allocateDirect(bytes.length).put(bytes);

@@ -9,15 +9,15 @@ import java.lang.reflect.Proxy;
 import java.util.function.Consumer;
 
 /**
- * Signals from outside. Handlers run on a thread that the JVM makes for each signal.
+ * Handles SIGTERM and SIGINT. The JVM runs each handler on a new thread.
  *
- * <p>The JVM's own class for this has no supported replacement, and the compiler warns of each mention of it, so it is
- * reached by name.
+ * <p>{@code sun.misc.Signal} has no supported replacement, and every direct use causes a compiler warning, so it is
+ * accessed by reflection.
  */
 final class Signals {
     private Signals() {}
 
-    /** The two that ask a server to stop. */
+    /** A signal that stops the server. */
     enum Stop {
         TERM("terminated", 15),
         INT("interrupt", 2);
@@ -30,18 +30,18 @@ final class Signals {
             this.number = number;
         }
 
-        /** As Go calls it, and so etcd's log. */
+        /** Returns the name that Go, and therefore etcd's log, uses. */
         String text() {
             return text;
         }
 
-        /** What a shell sees of a process that died by it. */
+        /** Returns the exit code that a shell reports for a process killed by this signal. */
         int exitCode() {
             return 128 + number;
         }
     }
 
-    /** From now on hands stop signals to {@code handler}, in place of ending the process. */
+    /** Replaces the JVM's default handling, which would exit the process. */
     static void install(Consumer<Stop> handler) {
         try {
             Class<?> signal = Class.forName("sun.misc.Signal");
@@ -62,7 +62,7 @@ final class Signals {
                                         Signals.class.getClassLoader(), new Class<?>[] {receiver}, receive));
             }
         } catch (ReflectiveOperationException e) {
-            throw new IllegalStateException("this JVM has no signals", e);
+            throw new IllegalStateException("this JVM does not support signal handlers", e);
         }
     }
 }

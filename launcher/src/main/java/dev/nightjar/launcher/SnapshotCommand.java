@@ -10,7 +10,11 @@ import dev.nightjar.core.backup.StoreRestore;
 import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.launcher.log.Logging;
+import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.InitialCluster;
+import dev.nightjar.server.config.LogLevel;
+import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.Version;
 import dev.nightjar.server.node.datadir.MemberInitializer;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
@@ -23,50 +27,59 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
-/**
- * {@code nightjar snapshot}: makes the data directory of a member out of a snapshot, and tells what one holds. Main
- * thread.
- *
- * <p>Exit codes: 0 if all went well, 1 if not, 2 for a command line that cannot be read.
- */
+/** {@code nightjar snapshot}: inspects a snapshot file, or restores a member's data directory from it. */
 final class SnapshotCommand {
 
-    /** The word by which the program knows it. */
     static final String NAME = "snapshot";
 
+    /** The flags that have the same meaning as for a server. */
+    private static final Set<String> OF_MEMBER =
+            Set.of("name", "initial-advertise-peer-urls", "initial-cluster", "initial-cluster-token");
+
+    private static final Set<String> WITH_VALUE = Stream.concat(
+                    OF_MEMBER.stream(),
+                    Stream.of("data-dir", "wal-dir", "bump-revision", "write-out", "initial-memory-map-size"))
+            .collect(Collectors.toUnmodifiableSet());
+
+    private static final Set<String> SWITCHES = Set.of("skip-hash-check", "mark-compacted");
+
+    private static final List<String> UNITS = List.of("B", "kB", "MB", "GB", "TB");
+
     private static final String USAGE = """
-            Work with snapshots, which are files that etcd's tools read and write too.
+            Save, inspect and restore snapshots. The file format is the same as etcd's.
 
             Usage:
 
               nightjar snapshot save FILE [OPTION...]
-                Get a snapshot from a server that runs. The same as `nightjar ctl snapshot save`, which has the options.
+                Save a snapshot of a running server. An alias of `nightjar ctl snapshot save`; see its options.
 
               nightjar snapshot status FILE [-w simple|json|table]
-                Check a snapshot and show its hash, revision, number of keys, size and version.
+                Verify a snapshot and print its hash, revision, key count, size and version.
 
               nightjar snapshot restore FILE --data-dir DIR [OPTION...]
-                Make a data directory for a new server out of a snapshot of Nightjar, or of etcd 3.4 to 3.7.
+                Create the data directory of a new member from a snapshot of Nightjar or etcd 3.4 to 3.7.
 
-                --data-dir DIR                        the directory to make; must be empty or missing. Default: NAME.etcd
-                --name NAME                           the server's name. Default: default
-                --initial-advertise-peer-urls URLS    where other members will find it. Default: http://localhost:2380
-                --initial-cluster NAME=URL,...        all members of the new cluster. Default: this server alone
-                --initial-cluster-token TOKEN         sets clusters with equal URLs apart. Default: etcd-cluster
-                --wal-dir DIR                         where to put the consensus log. Default: in the data directory
-                --skip-hash-check                     take a file without a checksum: a copy of member/snap/db
-                --bump-revision N                     raise the newest revision by N, so that clients see none twice
-                --mark-compacted                      needed with --bump-revision: end watches from older revisions
+                --data-dir DIR                        directory to create; must be empty or absent. Default: NAME.etcd
+                --name NAME                           member name. Default: default
+                --initial-advertise-peer-urls URLS    this member's peer URLs. Default: http://localhost:2380
+                --initial-cluster NAME=URL,...        all members of the new cluster. Default: only this member
+                --initial-cluster-token TOKEN         distinguishes clusters with the same URLs. Default: etcd-cluster
+                --wal-dir DIR                         directory of the Raft log. Default: inside the data directory
+                --skip-hash-check                     accept a file without a checksum, such as a copy of member/snap/db
+                --bump-revision N                     add N to the latest revision, so that clients see no revision twice
+                --mark-compacted                      compact at the new revision; required with --bump-revision
 
               nightjar snapshot -h | --help
-                Show this text.
+                Print this help.
             """;
-
-    private static final int OK = 0;
-    private static final int FAILED = 1;
-    private static final int MALFORMED = 2;
 
     private final PrintStream out;
     private final PrintStream err;
@@ -76,54 +89,55 @@ final class SnapshotCommand {
         this.err = err;
     }
 
-    /** Does what is asked; returns the exit code. */
+    /** Returns the exit code. */
     int run(List<String> arguments) {
         try {
-            SnapshotArguments read = SnapshotArguments.read(arguments);
-            if (read.help()) {
+            CommandWords args = CommandWords.read(arguments, WITH_VALUE, SWITCHES);
+            if (args.help() || args.words().isEmpty()) {
                 out.print(USAGE);
-                return OK;
+                return Main.EXIT_OK;
             }
-            Logging.startQuietly();
-            switch (read.command()) {
-                case "status" -> status(read);
-                case "restore" -> restore(read);
-                case "save" -> throw new ConfigException("a server is asked by `nightjar ctl snapshot save`");
-                default -> throw new ConfigException("unknown command \"" + read.command() + "\"");
+            Logging.startOnStderr(LogLevel.ERROR, ServerConfig.LogFormat.CONSOLE);
+            String command = args.words().getFirst();
+            switch (command) {
+                case "status" -> status(args);
+                case "restore" -> restore(args);
+                case "save" -> throw new ConfigException("use `nightjar ctl snapshot save`");
+                default -> throw new ConfigException("unknown command \"" + command + "\"");
             }
-            return OK;
+            return Main.EXIT_OK;
         } catch (ConfigException e) {
             err.println("nightjar snapshot: " + e.getMessage());
             err.println("Run 'nightjar snapshot --help' for usage.");
-            return MALFORMED;
+            return Main.EXIT_USAGE;
         } catch (NoSuchFileException e) {
-            err.println("nightjar snapshot: there is no file " + e.getMessage());
-            return FAILED;
+            err.println("nightjar snapshot: no such file: " + e.getMessage());
+            return Main.EXIT_FAILURE;
         } catch (IOException | UnusableFilesException | StoreFailedException e) {
             err.println("nightjar snapshot: " + e.getMessage());
-            return FAILED;
+            return Main.EXIT_FAILURE;
         }
     }
 
-    private void status(SnapshotArguments arguments) throws IOException, ConfigException {
-        SnapshotSummary.Form form = SnapshotSummary.Form.of(arguments.line().value("write-out", "simple"));
+    private void status(CommandWords args) throws IOException, ConfigException {
+        String format = args.outputFormat("simple", "json", "table");
         try (Arena memory = Arena.ofConfined()) {
-            MemorySegment file = map(arguments.file(), memory);
+            MemorySegment file = map(snapshotFile(args), memory);
             MemorySegment database = SnapshotFile.hasChecksum(file.byteSize()) ? SnapshotFile.checked(file) : file;
-            out.print(new SnapshotSummary(SnapshotFigures.read(Database.open(database))).text(form));
+            out.print(formatStatus(SnapshotFigures.read(Database.open(database)), format));
         }
     }
 
-    private void restore(SnapshotArguments arguments) throws IOException, ConfigException, UnusableFilesException {
-        MemberInitializer member = arguments.member();
-        long raiseBy = arguments.raiseBy();
+    private void restore(CommandWords args) throws IOException, ConfigException, UnusableFilesException {
+        MemberInitializer member = member(args);
+        long raiseBy = revisionBump(args);
         try (Arena memory = Arena.ofConfined()) {
-            MemorySegment file = map(arguments.file(), memory);
-            MemorySegment database = arguments.line().has("skip-hash-check") ? file : SnapshotFile.checked(file);
+            MemorySegment file = map(snapshotFile(args), memory);
+            MemorySegment database = args.has("skip-hash-check") ? file : SnapshotFile.checked(file);
             MemberInitializer.Restored restored =
                     member.restore(StoreRestore.from(Database.open(database), Version.ETCD), raiseBy);
             out.println("restored " + restored.keys() + " keys at revision " + restored.revision() + " into "
-                    + arguments.dataDirectory());
+                    + dataDirectory(args));
         }
     }
 
@@ -133,6 +147,104 @@ final class SnapshotCommand {
         }
         try (FileChannel file = FileChannel.open(path, StandardOpenOption.READ)) {
             return file.map(FileChannel.MapMode.READ_ONLY, 0, file.size(), memory);
+        }
+    }
+
+    private static Path snapshotFile(CommandWords args) throws ConfigException {
+        List<String> words = args.words();
+        if (words.size() != 2) {
+            throw new ConfigException(words.getFirst() + " requires exactly one file, got " + (words.size() - 1));
+        }
+        return Path.of(words.getLast());
+    }
+
+    private static Path dataDirectory(CommandWords args) {
+        return Path.of(args.value("data-dir", args.value("name", "default") + ".etcd"));
+    }
+
+    private static long revisionBump(CommandWords args) throws ConfigException {
+        String text = args.value("bump-revision", "0");
+        long bump;
+        try {
+            bump = Long.parseLong(text);
+        } catch (NumberFormatException e) {
+            bump = -1;
+        }
+        if (bump < 0) {
+            throw new ConfigException("--bump-revision must be a non-negative number, got \"" + text + "\"");
+        }
+        if ((bump > 0) != args.has("mark-compacted")) {
+            throw new ConfigException("--bump-revision and --mark-compacted must be used together");
+        }
+        return bump;
+    }
+
+    private static MemberInitializer member(CommandWords args) throws ConfigException {
+        Map<String, String> asked = new HashMap<>(args.flags());
+        asked.keySet().retainAll(OF_MEMBER);
+        ServerConfig config = ServerConfig.of(asked);
+        InitialCluster cluster = config.cluster().initial();
+        String name = config.member().name();
+        cluster.checkMember(name, config.peer().advertiseUrls(), InitialCluster.HostResolver.SYSTEM);
+        Bootstrap bootstrap = Bootstrap.forNewCluster(cluster, name);
+        String log = args.value("wal-dir", "");
+        return new MemberInitializer(
+                dataDirectory(args), log.isEmpty() ? null : Path.of(log), bootstrap.identity(), bootstrap.members());
+    }
+
+    /** Formats the status as {@code etcdutl snapshot status} does. */
+    private static String formatStatus(SnapshotFigures stats, String format) {
+        if (format.equals("json")) {
+            return "{\"hash\":%d,\"revision\":%d,\"totalKey\":%d,\"totalSize\":%d,\"version\":\"%s\"}\n"
+                    .formatted(stats.hash(), stats.revision(), stats.keys(), stats.sizeBytes(), stats.version());
+        }
+        List<Column> columns = List.of(
+                new Column("HASH", Long.toHexString(stats.hash())),
+                new Column("REVISION", Long.toString(stats.revision())),
+                new Column("TOTAL KEYS", Long.toString(stats.keys())),
+                new Column("TOTAL SIZE", size(stats.sizeBytes())),
+                new Column("VERSION", stats.version()));
+        return format.equals("table")
+                ? table(columns)
+                : String.join(", ", columns.stream().map(Column::value).toList()) + "\n";
+    }
+
+    private static String table(List<Column> columns) {
+        List<String> lines =
+                columns.stream().map(column -> "─".repeat(column.width() + 2)).toList();
+        return "┌" + String.join("┬", lines) + "┐\n"
+                + "│ " + String.join(" │ ", columns.stream().map(Column::head).toList()) + " │\n"
+                + "├" + String.join("┼", lines) + "┤\n"
+                + "│ " + String.join(" │ ", columns.stream().map(Column::cell).toList()) + " │\n"
+                + "└" + String.join("┴", lines) + "┘\n";
+    }
+
+    /** Formats a size in SI units with at least two significant digits, as etcd does: {@code 20 kB}, {@code 1.3 MB}. */
+    private static String size(long bytes) {
+        double value = bytes;
+        int unit = 0;
+        while (value >= 1000 && unit < UNITS.size() - 1) {
+            value /= 1000;
+            unit++;
+        }
+        double rounded = Math.floor(value * 10 + 0.5) / 10;
+        return rounded < 10 && unit > 0
+                ? String.format(Locale.ROOT, "%.1f %s", rounded, UNITS.get(unit))
+                : (long) Math.rint(rounded) + " " + UNITS.get(unit);
+    }
+
+    private record Column(String title, String value) {
+        private int width() {
+            return Math.max(title.length(), value.length());
+        }
+
+        private String head() {
+            int room = width() - title.length();
+            return " ".repeat(room / 2) + title + " ".repeat(room - room / 2);
+        }
+
+        private String cell() {
+            return " ".repeat(width() - value.length()) + value;
         }
     }
 }

@@ -13,17 +13,13 @@ import java.util.Locale;
 import org.slf4j.spi.LoggingEventBuilder;
 
 /**
- * The line of the log that tells with which settings a server starts. Tools read it, so names, order and forms are
- * etcd's. Stateless.
+ * Logs the configuration in the "starting an etcd server" line. Tools parse it, so field names, order and formats match
+ * etcd's.
  */
 final class StartLine {
     private StartLine() {}
 
-    /**
-     * Writes it.
-     *
-     * @param initialized whether the member has data
-     */
+    /** Writes the line; {@code initialized} is whether the member already has data. */
     static void write(LoggingEventBuilder empty, ServerConfig config, boolean initialized) {
         LoggingEventBuilder line = empty.addKeyValue("etcd-version", Version.ETCD)
                 .addKeyValue("nightjar-version", Version.NIGHTJAR)
@@ -79,7 +75,7 @@ final class StartLine {
     private static LoggingEventBuilder limits(LoggingEventBuilder line, ServerConfig config) {
         long quota = config.storage().quotaBackendBytes();
         ServerConfig.Compaction compaction = config.storage().compaction();
-        // Written as a time also where it counts revisions, which is what readers of the line are used to.
+        // etcd formats the retention as a duration even in revision mode.
         Duration retention = Duration.ofNanos(compaction.retention());
         return line.addKeyValue("quota-backend-bytes", quota == 0 ? ServerConfig.DEFAULT_QUOTA_BYTES : quota)
                 .addKeyValue("max-request-bytes", config.requests().maxRequestBytes())

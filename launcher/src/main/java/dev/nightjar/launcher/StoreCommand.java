@@ -5,54 +5,48 @@
 package dev.nightjar.launcher;
 
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.mvcc.offline.StoreFigures;
 import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.LogLevel;
+import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.node.datadir.StoppedMember;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**
- * {@code nightjar store}: looks at the files of a server that does not run, and changes none. Main thread.
- *
- * <p>Exit codes: 0 if all is well, 1 if something is damaged or cannot be read, 2 for a command line that cannot be
- * read.
- */
+/** {@code nightjar store}: verifies or summarizes the files of a stopped server without modifying them. */
 final class StoreCommand {
 
-    /** The word by which the program knows it. */
     static final String NAME = "store";
 
     private static final String USAGE = """
-            Look at the files of a server that does not run. Nothing is changed.
+            Inspect the files of a stopped server without modifying them.
 
             Usage:
 
               nightjar store verify [--data-dir DIR] [--wal-dir DIR]
-                Check every frame of the store and every entry of the consensus log, the snapshots, and the index
-                image against the records. Prints a line for each check and names file and offset of each damage.
-                Exit code 1 if there is any.
+                Verify the store, the index snapshot, the Raft log and the Raft snapshots. Prints one line per check,
+                and the file and offset of any damage. Exits with 1 if there is damage.
 
               nightjar store stat [--data-dir DIR] [--wal-dir DIR] [-w simple|json]
-                Show what the store holds and how much room it takes.
+                Print the store's key count, revisions and disk usage.
 
               nightjar store -h | --help
-                Show this text.
+                Print this help.
 
-            DIR is the server's; without it the one in the environment (NIGHTJAR_DATA_DIR, ETCD_DATA_DIR), else
-            default.etcd in the working directory. --wal-dir names a log that was moved or copied since the last start.
+            --data-dir defaults to $NIGHTJAR_DATA_DIR, then $ETCD_DATA_DIR, then default.etcd in the working directory.
+            --wal-dir is needed only if the Raft log was moved or copied since the last start.
             """;
-
-    private static final int OK = 0;
-    private static final int FAILED = 1;
-    private static final int MALFORMED = 2;
 
     private final PrintStream out;
     private final PrintStream err;
@@ -62,44 +56,41 @@ final class StoreCommand {
         this.err = err;
     }
 
-    /** Does what is asked; returns the exit code. */
+    /** Returns the exit code. */
     int run(List<String> arguments, Map<String, String> environment) {
         try {
             CommandWords line = CommandWords.read(arguments, Set.of("data-dir", "wal-dir", "write-out"), Set.of());
             if (line.help()) {
                 out.print(USAGE);
-                return OK;
+                return Main.EXIT_OK;
             }
-            Logging.startQuietly();
+            Logging.startOnStderr(LogLevel.ERROR, ServerConfig.LogFormat.CONSOLE);
             return run(line, directory(line, environment));
         } catch (ConfigException e) {
             err.println("nightjar store: " + e.getMessage());
             err.print(USAGE);
-            return MALFORMED;
+            return Main.EXIT_USAGE;
         } catch (IOException | UnusableFilesException e) {
             err.println("nightjar store: " + e.getMessage());
-            return FAILED;
+            return Main.EXIT_FAILURE;
         }
     }
 
     private int run(CommandWords line, Path data) throws ConfigException, IOException, UnusableFilesException {
         if (line.words().size() != 1) {
-            throw new ConfigException(line.words().isEmpty() ? "a command is missing" : "one command at a time");
+            throw new ConfigException(line.words().isEmpty() ? "missing command" : "too many arguments");
         }
-        String form = line.value("write-out", "simple");
-        if (!form.equals("simple") && !form.equals("json")) {
-            throw new ConfigException("unknown form of output \"" + form + "\": simple or json");
-        }
+        boolean json = line.outputFormat("simple", "json").equals("json");
         String walDir = line.value("wal-dir", "");
         Path wal = walDir.isEmpty() ? null : Path.of(walDir);
         return switch (line.words().getFirst()) {
             case "verify" -> {
-                if (form.equals("json")) {
-                    throw new ConfigException("verify prints text only");
+                if (json) {
+                    throw new ConfigException("verify does not support JSON output");
                 }
                 yield verify(data, wal);
             }
-            case "stat" -> stat(data, wal, form.equals("json"));
+            case "stat" -> stat(data, wal, json);
             default ->
                 throw new ConfigException("unknown command \"" + line.words().getFirst() + "\"");
         };
@@ -116,15 +107,77 @@ final class StoreCommand {
 
     private int verify(Path data, @Nullable Path wal) throws IOException, UnusableFilesException {
         try (StoppedMember member = StoppedMember.open(data, wal)) {
-            return new StoreVerification(member, out).run() ? OK : FAILED;
+            return new StoreVerification(member, out).run() ? Main.EXIT_OK : Main.EXIT_FAILURE;
         }
     }
 
     private int stat(Path data, @Nullable Path wal, boolean json) throws IOException, UnusableFilesException {
         try (StoppedMember member = StoppedMember.open(data, wal)) {
-            StoreSummary summary = StoreSummary.of(member, StoreFigures.read(FileSystem.real(), member.store()));
-            out.print(json ? summary.json() : summary.text());
-            return OK;
+            List<Stat> stats = collectStats(member, StoreFigures.read(FileSystem.real(), member.store()));
+            out.print(json ? formatJson(stats) : formatText(stats));
+            return Main.EXIT_OK;
         }
+    }
+
+    /** One line of {@code store stat}, with its value formatted for both outputs. */
+    private record Stat(String label, String jsonName, String json, String text) {
+        static Stat of(String label, String jsonName, long value) {
+            return of(label, jsonName, value, true);
+        }
+
+        static Stat of(String label, String jsonName, long value, boolean present) {
+            String text = Long.toString(value);
+            return new Stat(label, jsonName, present ? text : "null", present ? text : "-");
+        }
+    }
+
+    private static List<Stat> collectStats(StoppedMember member, StoreFigures figures) throws IOException {
+        boolean hasIndexSnapshot = figures.imageRevision() >= 0;
+        long revision = figures.last().revision();
+        long compactedRevision = figures.last().compactedRevision();
+        return List.of(
+                Stat.of("keys", "keys", figures.keys()),
+                Stat.of("revision", "revision", revision),
+                Stat.of("compacted revision", "compactedRevision", compactedRevision, compactedRevision >= 0),
+                Stat.of("applied index", "appliedIndex", figures.last().appliedIndex()),
+                Stat.of("applied term", "appliedTerm", figures.last().appliedTerm()),
+                Stat.of("segments", "segments", figures.segments()),
+                Stat.of("bytes", "bytes", figures.bytes()),
+                Stat.of("bytes in use", "bytesInUse", figures.bytesInUse()),
+                liveShare(figures),
+                Stat.of("rows", "rows", figures.rows()),
+                Stat.of("image revision", "imageRevision", figures.imageRevision(), hasIndexSnapshot),
+                Stat.of("image age", "imageAge", revision - figures.imageRevision(), hasIndexSnapshot),
+                Stat.of("image bytes", "imageBytes", figures.imageBytes(), hasIndexSnapshot),
+                Stat.of("log bytes", "logBytes", member.walBytes()),
+                Stat.of(
+                        "snapshots",
+                        "snapshots",
+                        RaftFiles.listSnapshots(member.snapshots()).size()));
+    }
+
+    private static Stat liveShare(StoreFigures figures) {
+        if (figures.bytes() == 0) {
+            return Stat.of("live share", "liveShare", 0, false);
+        }
+        double share = (double) figures.bytesInUse() / figures.bytes();
+        return new Stat(
+                "live share",
+                "liveShare",
+                String.format(Locale.ROOT, "%.4f", share),
+                String.format(Locale.ROOT, "%.0f%%", 100 * share));
+    }
+
+    private static String formatText(List<Stat> stats) {
+        int width = stats.stream().mapToInt(stat -> stat.label.length()).max().orElse(0) + 2;
+        return stats.stream()
+                .map(stat -> stat.label + " ".repeat(width - stat.label.length()) + stat.text + "\n")
+                .collect(Collectors.joining());
+    }
+
+    private static String formatJson(List<Stat> stats) {
+        return stats.stream()
+                .map(stat -> "\"" + stat.jsonName + "\":" + stat.json)
+                .collect(Collectors.joining(",", "{", "}\n"));
     }
 }

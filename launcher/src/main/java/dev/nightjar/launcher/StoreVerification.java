@@ -20,10 +20,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** {@code nightjar store verify}: one line a check, one more for each finding. Main thread, once. */
+/** One run of {@code nightjar store verify}. Prints a line for each check and for each finding. */
 final class StoreVerification {
 
-    private static final String TOGETHER = "store and consensus log";
+    private static final String TOGETHER = "store and Raft log";
 
     private final StoppedMember member;
     private final PrintStream out;
@@ -34,7 +34,7 @@ final class StoreVerification {
         this.out = out;
     }
 
-    /** Checks everything; returns whether nothing is damaged. */
+    /** Runs all checks and returns whether the files are intact. */
     boolean run() throws IOException {
         report(new CheckResult(
                 "format",
@@ -48,13 +48,13 @@ final class StoreVerification {
         if (damages == 0) {
             together(storeEnd, log, snapshotEnd);
         }
-        out.println(damages == 0 ? "ok" : "damaged: " + damages + (damages == 1 ? " place" : " places"));
+        out.println(damages == 0 ? "ok" : "damaged: " + damages + (damages == 1 ? " error" : " errors"));
         return damages == 0;
     }
 
-    /** Returns null if there is none that can be used. */
+    /** Checks the Raft log; returns null if it is missing or corrupt. */
     private @Nullable LogCheck log() throws IOException {
-        String subject = "consensus log";
+        String subject = "Raft log";
         if (!Files.isDirectory(member.wal())) {
             report(new CheckResult(subject, "none", List.of()));
             return null;
@@ -77,27 +77,27 @@ final class StoreVerification {
     }
 
     private void damaged(String subject, Finding finding) {
-        report(new CheckResult(subject, "cannot be used", List.of(finding)));
+        report(new CheckResult(subject, "unusable", List.of(finding)));
     }
 
-    /** What each of them cannot tell: whether one is missing, or older, in a copy that was made in part. */
+    /** Cross-checks the store, the Raft log and the snapshots, to detect an incomplete or inconsistent copy. */
     private void together(long storeEnd, @Nullable LogCheck log, long snapshotEnd) throws IOException {
         if (storeEnd > 0 && log == null) {
-            missing(member.wal(), "missing, though the store holds what its entry " + storeEnd + " wrote");
+            missing(member.wal(), "missing, but the store has applied entry " + storeEnd);
         } else if (storeEnd < snapshotEnd) {
             report(new CheckResult(
                     TOGETHER,
-                    "of different age",
+                    "the store is behind the snapshot",
                     List.of(new Finding(
                             Finding.Kind.CUT_AT_START,
                             member.store().toString(),
                             0,
-                            "it ends at entry " + storeEnd + "; the newest snapshot, at entry " + snapshotEnd
-                                    + ", takes its place"))));
+                            "the store ends at entry " + storeEnd + " and will be replaced by the snapshot at entry "
+                                    + snapshotEnd))));
         } else if (log != null && storeEnd > log.lastIndex() && storeEnd > snapshotEnd) {
             missing(
                     member.wal(),
-                    "entries are missing: it ends at entry " + log.lastIndex() + ", the newest snapshot at "
+                    "entries are missing: the log ends at entry " + log.lastIndex() + ", the newest snapshot at "
                             + snapshotEnd + ", but the store in " + member.store() + " at " + storeEnd);
         }
     }
@@ -106,23 +106,25 @@ final class StoreVerification {
         damaged(TOGETHER, new Finding(Finding.Kind.DAMAGE, path.toString(), 0, what));
     }
 
-    /** Returns the entry at which the newest ends; 0 if there is none. What the log no longer has must be in it. */
+    /**
+     * Checks the Raft snapshots, which must cover all entries before {@code logBegin}. Returns the last index of the
+     * newest one, or 0.
+     */
     private long snapshots(long logBegin) throws IOException {
         Path directory = member.snapshots();
         List<Path> snapshots = RaftFiles.listSnapshots(directory);
         List<Finding> findings = new ArrayList<>(listed(directory, logBegin));
-        // Only the newest counts: an older one is there because a crash came while it was removed.
+        // Only the newest snapshot is used. An older one remains if the server crashed while deleting it.
         for (Path older : snapshots.subList(0, Math.max(0, snapshots.size() - 1))) {
-            findings.add(new Finding(
-                    Finding.Kind.CUT_AT_START, older.toString(), 0, "a newer snapshot has replaced this one"));
+            findings.add(new Finding(Finding.Kind.CUT_AT_START, older.toString(), 0, "superseded by a newer snapshot"));
         }
-        report(new CheckResult("snapshots", snapshots.size() + ", and the list of files", findings));
+        report(new CheckResult("snapshots", snapshots.size() + " found", findings));
         return snapshots.isEmpty()
                 ? 0
                 : StoreCheck.checkCheckpoint(FileSystem.real(), snapshots.getLast(), this::report);
     }
 
-    /** What the log and the list of the newest snapshot's files say that is not so. */
+    /** Checks the newest snapshot's file list, and that the snapshot connects to the log. */
     private static List<Finding> listed(Path directory, long logBegin) {
         try {
             RaftFiles.checkSnapshots(directory, logBegin);
@@ -140,7 +142,7 @@ final class StoreVerification {
                     damages++;
                     yield "DAMAGED";
                 }
-                case CUT_AT_START -> "a start would cut off or remove";
+                case CUT_AT_START -> "repaired at startup";
             };
             out.println("  " + kind + ": " + finding.file() + ", offset " + finding.offset() + ": " + finding.what());
         }

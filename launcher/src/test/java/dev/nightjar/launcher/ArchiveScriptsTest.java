@@ -26,8 +26,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * What {@code bin/} of an archive starts, and with what settings. In the place of Java is a script that tells its
- * process and its arguments, one a line; {@code dist/check} starts the real one.
+ * Tests the scripts in the distribution's {@code bin/}. A stub replaces {@code java} and prints its process ID and
+ * arguments, one per line; {@code dist/check} tests with the real JVM.
  */
 class ArchiveScriptsTest {
     private static final Path TREE = Path.of("../dist/tree").toAbsolutePath().normalize();
@@ -61,10 +61,10 @@ class ArchiveScriptsTest {
     }
 
     @Test
-    void arguments_reach_the_server_as_they_are_through_a_link_of_another_name() throws Exception {
+    void arguments_are_passed_unchanged_through_a_symlink() throws Exception {
         Path link = Files.createSymbolicLink(directory.resolve("etcd"), home.resolve("bin/etcd"));
 
-        // Where there are such paths, one that is the same wherever the archive was unpacked.
+        // With procfs, the jar path is independent of the installation directory.
         String jars = Files.exists(Path.of("/proc/self/fd"))
                 ? "/proc/self/fd/8"
                 : home.resolve("lib").toString();
@@ -73,23 +73,23 @@ class ArchiveScriptsTest {
                 .contains("-XX:AOTCache=" + home.resolve("lib/server.aot"), "@" + home.resolve("lib/server.options"));
     }
 
-    /** A shell that stayed would keep signals from the server. */
+    /** Otherwise signals would reach the shell instead of the server. */
     @Test
-    void java_takes_the_place_of_the_script() throws Exception {
+    void script_execs_the_jvm() throws Exception {
         Process process = start(home.resolve("bin/nightjarctl"));
 
         assertThat(said(process)).startsWith("process " + process.pid());
     }
 
     @Test
-    void the_version_is_told_without_java() throws Exception {
+    void version_is_printed_without_a_jvm() throws Exception {
         Files.delete(home.resolve("runtime/bin/java"));
 
         assertThat(run(home.resolve("bin/etcd"), "--version")).containsExactly("etcd Version: 3");
     }
 
     @Test
-    void the_client_has_a_name_of_its_own() throws Exception {
+    void nightjarctl_and_the_ctl_subcommand_start_the_client() throws Exception {
         Path link = Files.createSymbolicLink(directory.resolve("c"), home.resolve("bin/nightjarctl"));
 
         assertThat(run(link, "get", "k")).endsWith("dev.nightjar.ctl.Ctl", "get", "k");
@@ -97,7 +97,7 @@ class ArchiveScriptsTest {
     }
 
     @Test
-    void the_heap_has_a_least_size_unless_its_largest_is_given() throws Exception {
+    void minimum_heap_is_set_unless_a_maximum_is_given() throws Exception {
         assertThat(run(home.resolve("bin/nightjar"))).contains("-XX:MinHeapSize=128m");
         environment.put("NIGHTJAR_JAVA_OPTS", "-Xmx64m -Da=b");
         assertThat(run(home.resolve("bin/nightjar")))
@@ -105,9 +105,9 @@ class ArchiveScriptsTest {
                 .doesNotContain("-XX:MinHeapSize=128m");
     }
 
-    /** A key that nobody knows would mean nothing, and not be told. */
+    /** A misspelled key would be silently ignored. */
     @Test
-    void the_settings_to_begin_with_have_their_effect() {
+    void sample_configuration_takes_effect() {
         Path file = TREE.resolve("etc/nightjar.yaml");
 
         assertThat(CommandLine.read(List.of("--config-file=" + file), Map.of()))
@@ -134,7 +134,7 @@ class ArchiveScriptsTest {
         return builder.start();
     }
 
-    /** All lines, when it has ended. */
+    /** Waits for a successful exit and returns the output lines. */
     private static List<String> said(Process process) throws Exception {
         List<String> lines = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8)
                 .lines()

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class DevClusterCommandTest {
 
     @Test
-    void the_command_explains_itself() {
+    void usage_is_printed_for_help_and_unknown_arguments() {
         var out = new ByteArrayOutputStream();
         var stream = new PrintStream(out, true, StandardCharsets.UTF_8);
         var command = new DevClusterCommand(stream, stream);

@@ -4,50 +4,31 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.config.ServerUrl;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
-import java.util.function.Consumer;
 
-/** A program around a server that listens nowhere and does nothing, for tests of what is around. */
-final class IdleServer implements Launcher.Running {
+/** Runs {@link Main} with a stub server that opens no ports or files. */
+final class IdleServer {
     private IdleServer() {}
 
     public static void main(String[] arguments) throws InterruptedException {
-        Launcher launcher = (config, _) -> {
+        ServerProcess.Launcher launcher = config -> {
             config.cluster().initial().checkListed(config.member().name());
             java.util.logging.Logger.getLogger("some.library").warning("a line through java.util.logging");
-            return new IdleServer();
+            System.out.println("a printed line");
+            List<ServerUrl> clientUrls = List.of(new ServerUrl(ServerUrl.Scheme.HTTP, "127.0.0.1", 1, ""));
+            return new ServerProcess.RunningServer(
+                    "1", clientUrls, List.of(), List.of(), List.of(), new CompletableFuture<>(), () -> {});
         };
-        int code = new Main(launcher, System.out, System.err).run(List.of(arguments), System.getenv());
-        if (code >= 0) {
+        Main main = new Main(launcher, System.out, System.err);
+        Logging.takePrintedLines();
+        int code = main.run(List.of(arguments), System.getenv());
+        if (code != Main.KEEP_RUNNING) {
             System.exit(code);
         }
         new CountDownLatch(1).await();
-    }
-
-    @Override
-    public String memberId() {
-        return "1";
-    }
-
-    @Override
-    public List<ServerUrl> clientUrls() {
-        return List.of(new ServerUrl(ServerUrl.Scheme.HTTP, "127.0.0.1", 1, ""));
-    }
-
-    @Override
-    public List<ServerUrl> peerUrls() {
-        return List.of();
-    }
-
-    @Override
-    public void onFailure(Consumer<Throwable> then) {
-        // it has nothing that could fail
-    }
-
-    @Override
-    public void close() {
-        // nothing is open
     }
 }

@@ -30,7 +30,7 @@ final class LogLines implements BeforeEachCallback, AfterEachCallback {
     @Override
     public void beforeEach(ExtensionContext context) {
         lines.start();
-        logger.setLevel(Level.INFO); // whatever the tests before have set
+        logger.setLevel(Level.INFO); // override any level set by earlier tests
         logger.addAppender(lines);
         logger.setAdditive(false);
     }
@@ -42,12 +42,10 @@ final class LogLines implements BeforeEachCallback, AfterEachCallback {
         logger.setAdditive(true);
     }
 
-    /** All lines so far. */
     List<ILoggingEvent> events() {
         return List.copyOf(lines.list);
     }
 
-    /** The messages of all lines so far. */
     List<String> messages() {
         return lines.list.stream().map(ILoggingEvent::getMessage).toList();
     }

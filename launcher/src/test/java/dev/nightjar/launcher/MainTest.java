@@ -33,7 +33,7 @@ class MainTest {
     Path directory;
 
     @Test
-    void the_version_is_etcds_first_and_ours_last() {
+    void version_starts_with_etcds_and_ends_with_nightjars() {
         assertThat(run("--version")).isZero();
 
         assertThat(text(out).lines()).first().isEqualTo("etcd Version: 3.7.3");
@@ -42,7 +42,7 @@ class MainTest {
     }
 
     @Test
-    void help_is_usage_on_stderr_and_flags_on_stdout() {
+    void help_prints_usage_to_stderr_and_flags_to_stdout() {
         assertThat(run("-h")).isZero();
 
         assertThat(text(err)).startsWith("Usage:");
@@ -50,7 +50,7 @@ class MainTest {
     }
 
     @Test
-    void an_unknown_flag_ends_with_two_and_usage() {
+    void unknown_flag_prints_usage_and_exits_with_2() {
         assertThat(run("--nope")).isEqualTo(2);
 
         assertThat(text(err))
@@ -60,20 +60,20 @@ class MainTest {
     }
 
     @Test
-    void etcds_proxies_are_not_here_and_the_way_out_is_told() {
+    void proxy_subcommands_are_rejected_with_a_hint() {
         assertThat(run("gateway", "start")).isEqualTo(1);
         assertThat(run("grpc-proxy", "start")).isEqualTo(1);
 
         assertThat(text(err).lines())
                 .containsExactly(
-                        "nightjar has no gateway: let clients dial the server itself, or put etcd's own gateway in front"
-                                + " of it",
-                        "nightjar has no grpc-proxy: let clients dial the server itself, or put etcd's own grpc-proxy in"
-                                + " front of it");
+                        "nightjar does not implement gateway: connect clients directly, or run etcd's gateway"
+                                + " in front of it",
+                        "nightjar does not implement grpc-proxy: connect clients directly, or run etcd's grpc-proxy"
+                                + " in front of it");
     }
 
     @Test
-    void a_process_tells_its_life_in_json_and_dies_by_the_signal() throws Exception {
+    void process_logs_its_lifecycle_as_json_and_exits_on_sigterm() throws Exception {
         Process process = start(List.of("--data-dir=" + directory));
         List<String> lines = new ArrayList<>();
         try (BufferedReader reader = process.inputReader(StandardCharsets.UTF_8)) {
@@ -81,7 +81,7 @@ class MainTest {
             while (line != null) {
                 lines.add(line);
                 if (line.contains("serving client traffic insecurely")) {
-                    process.toHandle().destroy(); // other than Process.destroy, it leaves the stream open
+                    process.toHandle().destroy(); // unlike Process.destroy, this leaves the stream open
                 }
                 line = reader.readLine();
             }
@@ -91,14 +91,15 @@ class MainTest {
         assertThat(process.exitValue()).isEqualTo(143);
         assertThat(lines).allMatch(line -> line.matches(JSON_LINE));
         assertThat(String.join("\n", lines))
-                .contains("a line through java.util.logging")
+                .containsPattern("launcher/IdleServer\\.java:[1-9]\\d*\",\"msg\":\"a line through java.util.logging")
+                .containsPattern("launcher/IdleServer\\.java:[1-9]\\d*\",\"msg\":\"a printed line")
                 .contains("\"msg\":\"ready to serve client requests\"")
                 .contains("\"msg\":\"received signal; shutting down\",\"signal\":\"terminated\"")
                 .contains("\"msg\":\"closed etcd server\"");
     }
 
     @Test
-    void a_process_with_settings_that_cannot_be_used_ends_with_one() throws Exception {
+    void invalid_configuration_exits_with_1() throws Exception {
         Process process = start(List.of("--heartbeat-interval=0"));
         String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
 
@@ -114,7 +115,7 @@ class MainTest {
     }
 
     @Test
-    void a_log_that_cannot_be_opened_ends_with_one() throws Exception {
+    void unwritable_log_output_exits_with_1() throws Exception {
         Process process = start(List.of("--log-outputs=" + directory.resolve("no/such/file")));
         String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
 
@@ -124,12 +125,12 @@ class MainTest {
     }
 
     @Test
-    void log_lines_can_go_to_a_file() throws Exception {
+    void log_output_can_be_a_file() throws Exception {
         Path file = directory.resolve("log");
         Process process = start(List.of("--election-timeout=1", "--log-outputs=" + file));
         process.getInputStream().readAllBytes();
         assertThat(process.waitFor(60, TimeUnit.SECONDS)).isTrue();
-        assertThat(file).doesNotExist(); // settings that cannot be used are told on stderr
+        assertThat(file).doesNotExist(); // configuration errors go to stderr
 
         process = start(List.of("--data-dir=" + directory, "--initial-cluster=b=http://h:1", "--log-outputs=" + file));
         String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
@@ -142,15 +143,15 @@ class MainTest {
 
     private int run(String... arguments) {
         Main main = new Main(
-                (_, _) -> {
-                    throw new AssertionError("not to be started");
+                _ -> {
+                    throw new AssertionError("unexpected server start");
                 },
                 new PrintStream(out, true, StandardCharsets.UTF_8),
                 new PrintStream(err, true, StandardCharsets.UTF_8));
         return main.run(List.of(arguments), Map.of());
     }
 
-    /** A JVM of its own with a server that does nothing, stdout and stderr in one stream. */
+    /** Starts {@link IdleServer} in a new JVM, with stderr merged into stdout. */
     private static Process start(List<String> arguments) throws IOException {
         List<String> command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a start without TLS leaves aside, as each class makes it slower. */
+/** Checks that a plaintext server loads no TLS classes, which would slow its startup. */
 final class PlaintextStartTest {
     private static final Pattern OF_TLS = Pattern.compile(
             "io\\.netty\\.(?:handler\\.ssl|internal\\.tcnative)|sun\\.security\\.ssl|server\\.security\\.tls");
@@ -27,7 +27,7 @@ final class PlaintextStartTest {
 
     @Test
     @Timeout(120)
-    void no_class_of_tls_is_loaded() throws Exception {
+    void no_tls_class_is_loaded() throws Exception {
         Path loaded = directory.resolve("loaded");
         Process process = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),

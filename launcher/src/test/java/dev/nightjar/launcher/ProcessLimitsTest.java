@@ -15,21 +15,21 @@ class ProcessLimitsTest {
     final LogLines lines = LogLines.of(ProcessLimits.class);
 
     @Test
-    void enough_is_no_news() {
+    void sufficient_limits_log_nothing() {
         ProcessLimits.lookAt(1024, 128 << 20);
 
         assertThat(lines.messages()).isEmpty();
     }
 
     @Test
-    void too_little_is_told_at_the_start() {
+    void low_limits_are_logged() {
         ProcessLimits.lookAt(1023, (128 << 20) - 1);
 
-        assertThat(lines.messages()).containsExactly("the limit of file descriptors is low", "there is little memory");
+        assertThat(lines.messages()).containsExactly("file descriptor limit is low", "maximum heap size is low");
     }
 
     @Test
-    void four_fifths_of_the_descriptors_are_told_once_each_time() {
+    void high_descriptor_usage_is_logged_once_per_crossing() {
         ProcessLimits limits = new ProcessLimits();
         for (int used : List.of(799, 800, 900, 799, 850)) {
             limits.watch(used, 1000);

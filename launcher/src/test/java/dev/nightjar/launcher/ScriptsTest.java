@@ -22,7 +22,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The scripts at the root of the project. */
+/** Tests {@code ./nightjar} and {@code config/find-jdk}. */
 class ScriptsTest {
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
 
@@ -31,7 +31,7 @@ class ScriptsTest {
 
     private final Map<String, String> environment = new HashMap<>();
 
-    /** A path without java, whatever the machine has. */
+    /** Sets a PATH without {@code java}. */
     @BeforeEach
     void hideJava() throws IOException {
         Path tools = Files.createDirectory(directory.resolve("tools"));
@@ -42,7 +42,7 @@ class ScriptsTest {
     }
 
     @Test
-    void java_home_is_taken_if_it_is_a_jdk_25() throws Exception {
+    void java_home_is_used_if_it_is_a_jdk_25() throws Exception {
         environment.put("JAVA_HOME", jdk("home", "25.0.3").toString());
         jdk("jvms/other", "25.0.9");
 
@@ -50,7 +50,7 @@ class ScriptsTest {
     }
 
     @Test
-    void another_version_in_java_home_is_passed_over() throws Exception {
+    void java_home_of_another_version_is_skipped() throws Exception {
         environment.put("JAVA_HOME", jdk("home", "17.0.1").toString());
         jdk("jvms/java-21", "21.0.1");
         jdk("jvms/java-25", "25");
@@ -59,7 +59,7 @@ class ScriptsTest {
     }
 
     @Test
-    void the_java_in_the_path_is_followed_through_links() throws Exception {
+    void java_on_the_path_is_resolved_through_symlinks() throws Exception {
         Path home = jdk("real", "25.0.3");
         Path bin = Files.createDirectories(directory.resolve("bin"));
         Files.createSymbolicLink(bin.resolve("java"), home.resolve("bin/java"));
@@ -69,7 +69,7 @@ class ScriptsTest {
     }
 
     @Test
-    void the_newest_of_several_is_taken() throws Exception {
+    void newest_jdk_25_is_chosen() throws Exception {
         jdk("jvms/jdk-25.0.1", "25.0.1");
         jdk("jvms/jdk-25.0.3", "25.0.3");
         jdk("jvms/jdk-26", "26");
@@ -79,21 +79,21 @@ class ScriptsTest {
     }
 
     @Test
-    void a_runtime_without_compiler_is_not_enough() throws Exception {
+    void jre_without_a_compiler_is_skipped() throws Exception {
         Files.delete(jdk("jvms/jre-25", "25.0.3").resolve("bin/javac"));
 
         assertThat(found()).isEqualTo("none");
     }
 
     @Test
-    void a_name_with_blanks_is_one_name() throws Exception {
+    void directory_name_can_contain_spaces() throws Exception {
         jdk("jvms/my jdk 25", "25.0.3");
 
         assertThat(found()).isEqualTo(directory.resolve("jvms/my jdk 25").toString());
     }
 
     @Test
-    void the_layout_of_a_mac_is_known() throws Exception {
+    void macos_layout_is_supported() throws Exception {
         jdk("jvms/temurin-25.jdk/Contents/Home", "25.0.3");
 
         assertThat(found())
@@ -102,7 +102,7 @@ class ScriptsTest {
     }
 
     @Test
-    void the_finder_run_by_itself_prints_what_it_finds() throws Exception {
+    void find_jdk_prints_the_directory_when_executed() throws Exception {
         String home = jdk("home", "25.0.3").toString();
         environment.put("JAVA_HOME", home);
 
@@ -110,7 +110,7 @@ class ScriptsTest {
     }
 
     @Test
-    void the_version_is_told_without_a_jvm_and_as_the_program_tells_it() throws Exception {
+    void script_prints_the_same_version_as_main_without_a_jvm() throws Exception {
         environment.put("PATH", "/usr/bin:/bin");
 
         assertThat(run(List.of(ROOT.resolve("nightjar").toString(), "--version")))
@@ -118,16 +118,16 @@ class ScriptsTest {
     }
 
     @Test
-    void the_script_finds_its_home_through_a_link_with_another_name() throws Exception {
+    void script_finds_its_directory_through_a_symlink() throws Exception {
         environment.put("PATH", "/usr/bin:/bin");
         Path link = Files.createSymbolicLink(directory.resolve("etcd"), ROOT.resolve("nightjar"));
 
         assertThat(run(List.of(link.toString(), "-version"))).startsWith("etcd Version: 3.7.3\n");
     }
 
-    /** A copy of the script beside something that looks like a build, and a java that only tells how it was called. */
+    /** Runs a copy of the script with a fake build and a {@code java} stub that prints its arguments. */
     @Test
-    void under_the_name_etcd_the_script_becomes_the_server_and_says_nothing_itself() throws Exception {
+    void script_invoked_as_etcd_execs_the_server_without_output() throws Exception {
         Path java = jdk("jdk", "25.0.3").resolve("bin/java");
         Files.writeString(
                 java, "#!/bin/sh\nfor word; do last=$last,$word; done\necho \"$$ ${HOME-none} ${last##*Main}\"\n");
@@ -145,7 +145,7 @@ class ScriptsTest {
         Files.createFile(build.resolve("server-" + sum + ".aot"));
         Path etcd = Files.createSymbolicLink(directory.resolve("etcd"), home.resolve("nightjar"));
 
-        // The shell's own number is that of the script, so it has become the server.
+        // Equal process IDs show that the script used exec.
         String say = "echo $$; exec " + etcd;
         assertThat(run(List.of("sh", "-c", say + " --name=a --data-dir b")))
                 .matches("(\\d+)\n\\1 none ,--name=a,--data-dir,b\n");
@@ -153,12 +153,12 @@ class ScriptsTest {
     }
 
     @Test
-    void the_version_in_the_code_is_the_one_of_the_build() throws IOException {
+    void version_constant_matches_the_pom() throws IOException {
         assertThat(Files.readString(ROOT.resolve("pom.xml")))
                 .contains("<artifactId>nightjar</artifactId>\n  <version>" + Version.NIGHTJAR + "</version>");
     }
 
-    /** A directory that looks like a JDK. */
+    /** Creates a fake JDK. */
     private Path jdk(String name, String version) throws IOException {
         Path home = directory.resolve(name);
         Files.createDirectories(home.resolve("bin"));
@@ -171,7 +171,7 @@ class ScriptsTest {
         return home;
     }
 
-    /** What the finder finds when only the test's own directories are searched. */
+    /** Runs {@code find_jdk} on the test's directories only. */
     private String found() throws Exception {
         String script =
                 "set -euo pipefail; . config/find-jdk; if find_jdk \"$1\"; then echo \"$jdk\"; else echo none; fi";

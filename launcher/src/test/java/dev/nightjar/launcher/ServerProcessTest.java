@@ -21,7 +21,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
@@ -34,10 +34,10 @@ class ServerProcessTest {
     Path directory;
 
     private final List<String> story = new ArrayList<>();
-    private Consumer<Throwable> failure = cause -> {};
+    private final CompletableFuture<Throwable> failure = new CompletableFuture<>();
 
     @Test
-    void a_start_is_told_in_etcds_order() throws ConfigException {
+    void startup_is_logged_in_etcds_order() throws ConfigException {
         assertThat(process(Map.of(), this::serve).start(List.of("--name=a"))).isTrue();
 
         assertThat(lines.messages())
@@ -64,7 +64,7 @@ class ServerProcessTest {
     }
 
     @Test
-    void the_settings_are_told_in_the_forms_that_tools_read() throws ConfigException {
+    void configuration_is_logged_in_etcds_format() throws ConfigException {
         process(Map.of("snapshot-catchup-entries", "1000"), this::serve).start(List.of());
 
         assertThat(fields("starting an etcd server"))
@@ -88,7 +88,7 @@ class ServerProcessTest {
     }
 
     @Test
-    void a_directory_with_a_log_is_told_as_such() throws ConfigException, IOException {
+    void existing_data_directory_is_logged_as_initialized() throws ConfigException, IOException {
         Files.writeString(directory.resolve("format"), "");
 
         assertThat(process(Map.of(), this::serve).start(List.of())).isTrue();
@@ -97,7 +97,7 @@ class ServerProcessTest {
     }
 
     @Test
-    void a_stop_closes_the_server_and_ends_as_by_the_signal() throws ConfigException {
+    void stop_closes_the_server_and_exits_with_the_signals_code() throws ConfigException {
         ServerProcess process = process(Map.of(), this::serve);
         process.start(List.of());
 
@@ -111,20 +111,20 @@ class ServerProcessTest {
     }
 
     @Test
-    void a_server_that_cannot_go_on_ends_the_process_with_the_reason_in_the_log() throws ConfigException {
+    void server_failure_is_logged_and_exits_with_1() throws ConfigException {
         process(Map.of(), this::serve).start(List.of());
 
-        failure.accept(new IOException("no space left on device"));
+        failure.complete(new IOException("no space left on device"));
 
         assertThat(story).containsExactly("started", "exit 1");
         assertThat(lines.messages()).endsWith("the server failed");
     }
 
     @Test
-    void a_member_that_was_removed_says_so_and_ends_without_an_error() throws ConfigException {
+    void removed_member_logs_a_warning_and_exits_with_0() throws ConfigException {
         process(Map.of(), this::serve).start(List.of());
 
-        failure.accept(new MemberRemovedException());
+        failure.complete(new MemberRemovedException());
 
         assertThat(story).containsExactly("started", "exit 0");
         assertThat(lines.messages()).endsWith("server error", "data-dir used by this member must be removed");
@@ -133,7 +133,7 @@ class ServerProcessTest {
     }
 
     @Test
-    void an_interrupt_has_its_own_code_and_name() throws ConfigException {
+    void sigint_exits_with_130() throws ConfigException {
         ServerProcess process = process(Map.of(), this::serve);
         process.start(List.of());
 
@@ -144,11 +144,11 @@ class ServerProcessTest {
     }
 
     @Test
-    void a_stop_during_a_slow_start_does_not_wait_for_it() throws ConfigException {
+    void stop_during_startup_exits_immediately() throws ConfigException {
         List<ServerProcess> self = new ArrayList<>();
-        ServerProcess process = process(Map.of(), (_, _) -> {
+        ServerProcess process = process(Map.of(), _ -> {
             self.getFirst().stop(Signals.Stop.TERM);
-            return new Served();
+            return stubServer();
         });
         self.add(process);
 
@@ -158,8 +158,8 @@ class ServerProcessTest {
     }
 
     @Test
-    void a_server_that_cannot_start_is_fatal() throws ConfigException {
-        ServerProcess process = process(Map.of(), (_, _) -> {
+    void startup_failure_is_logged_as_fatal() throws ConfigException {
+        ServerProcess process = process(Map.of(), _ -> {
             throw new IOException("listen tcp 127.0.0.1:2379: bind: address already in use");
         });
 
@@ -174,10 +174,10 @@ class ServerProcessTest {
     }
 
     @Test
-    void a_member_list_that_does_not_fit_ends_with_hints() throws ConfigException {
+    void initial_cluster_mismatch_is_logged_with_hints() throws ConfigException {
         String error = "--initial-cluster has default=http://h:1 but missing from"
                 + " --initial-advertise-peer-urls=http://localhost:2380";
-        ServerProcess process = process(Map.of(), (_, _) -> {
+        ServerProcess process = process(Map.of(), _ -> {
             throw new StartFailure(error);
         });
 
@@ -194,7 +194,7 @@ class ServerProcessTest {
     @Test
     void lost_data_is_a_fatal_error_without_hints_about_flags() throws ConfigException {
         String error = MemberLostException.withInstructions("the log is missing");
-        ServerProcess process = process(Map.of(), (_, _) -> {
+        ServerProcess process = process(Map.of(), _ -> {
             throw new StartFailure(error);
         });
 
@@ -204,12 +204,12 @@ class ServerProcessTest {
         assertThat(fields("the server cannot start")).containsEntry("error", error);
     }
 
-    private Launcher.Running serve(ServerConfig config, dev.nightjar.server.metrics.Metrics metrics) {
+    private ServerProcess.RunningServer serve(ServerConfig config) {
         story.add("started");
-        return new Served();
+        return stubServer();
     }
 
-    private ServerProcess process(Map<String, String> flags, Launcher launcher) throws ConfigException {
+    private ServerProcess process(Map<String, String> flags, ServerProcess.Launcher launcher) throws ConfigException {
         Map<String, String> all = new HashMap<>(flags);
         all.put("data-dir", directory.toString());
         return new ServerProcess(launcher, ServerConfig.of(all), code -> story.add("exit " + code));
@@ -223,31 +223,14 @@ class ServerProcessTest {
         return fields;
     }
 
-    /** A server that only says that it was closed. */
-    private final class Served implements Launcher.Running {
-        @Override
-        public String memberId() {
-            return "8e9e05c52164694d";
-        }
-
-        @Override
-        public List<ServerUrl> clientUrls() {
-            return List.of(new ServerUrl(ServerUrl.Scheme.HTTP, "127.0.0.1", 4711, ""));
-        }
-
-        @Override
-        public List<ServerUrl> peerUrls() {
-            return List.of(new ServerUrl(ServerUrl.Scheme.HTTP, "127.0.0.1", 4712, ""));
-        }
-
-        @Override
-        public void onFailure(Consumer<Throwable> then) {
-            failure = then;
-        }
-
-        @Override
-        public void close() {
-            story.add("closed");
-        }
+    private ServerProcess.RunningServer stubServer() {
+        return new ServerProcess.RunningServer(
+                "8e9e05c52164694d",
+                List.of(new ServerUrl(ServerUrl.Scheme.HTTP, "127.0.0.1", 4711, "")),
+                List.of(),
+                List.of(),
+                List.of(new ServerUrl(ServerUrl.Scheme.HTTP, "127.0.0.1", 4712, "")),
+                failure,
+                () -> story.add("closed"));
     }
 }

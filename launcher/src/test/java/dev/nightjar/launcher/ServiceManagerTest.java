@@ -28,21 +28,21 @@ class ServiceManagerTest {
     }
 
     @Test
-    void a_state_goes_to_the_socket_with_the_given_name() throws Exception {
+    void state_is_sent_to_the_notify_socket() throws Exception {
         String name = directory.resolve("notify").toString();
 
         assertThat(told(name, name)).isEqualTo("READY=1");
     }
 
     @Test
-    void an_at_sign_stands_for_a_name_without_a_file() throws Exception {
-        String name = directory.toString(); // as good as any, and nobody else's
+    void at_sign_selects_an_abstract_socket() throws Exception {
+        String name = directory.toString(); // any unique name
 
         assertThat(told("\0" + name, "@" + name)).isEqualTo("READY=1");
     }
 
     @Test
-    void nobody_has_to_listen() {
+    void missing_socket_is_ignored() {
         new ServiceManager(Map.of()).tell(ServiceManager.READY);
         new ServiceManager(Map.of("NOTIFY_SOCKET", directory.resolve("nobody").toString()))
                 .tell(ServiceManager.STOPPING);

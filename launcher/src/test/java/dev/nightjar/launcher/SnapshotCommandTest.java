@@ -30,7 +30,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code nightjar snapshot} on files that are whole, damaged, or something else. */
+/** Tests {@code nightjar snapshot} with valid, corrupt and unrelated files. */
 class SnapshotCommandTest {
 
     @TempDir
@@ -77,7 +77,7 @@ class SnapshotCommandTest {
         err.reset();
         PrintStream output = new PrintStream(out, true, StandardCharsets.UTF_8);
         PrintStream errors = new PrintStream(err, true, StandardCharsets.UTF_8);
-        return new Main(new NightjarLauncher(), output, errors).run(List.of(words), Map.of());
+        return new Main(new ServerProcess.NightjarLauncher(), output, errors).run(List.of(words), Map.of());
     }
 
     private String errors() {
@@ -92,7 +92,7 @@ class SnapshotCommandTest {
     }
 
     @Test
-    void a_restored_directory_is_whole() {
+    void restored_directory_passes_verification() {
         assertThat(restore("--name=a", "--initial-cluster=a=http://localhost:2380,b=http://localhost:2381"))
                 .as(errors())
                 .isZero();
@@ -105,7 +105,7 @@ class SnapshotCommandTest {
     }
 
     @Test
-    void the_log_may_lie_elsewhere() {
+    void restore_honors_wal_dir() {
         Path log = directory.resolve("log");
         assertThat(restore("--wal-dir=" + log)).as(errors()).isZero();
         assertThat(log).isNotEmptyDirectory();
@@ -113,9 +113,9 @@ class SnapshotCommandTest {
                 .isZero();
     }
 
-    /** The system lets the process write 8 KB into a file and then fails, as it does when a disk is full. */
+    /** A file size limit of 8 KB simulates a full disk. */
     @Test
-    void a_write_that_fails_is_told_of() throws IOException, InterruptedException {
+    void write_failure_is_reported_and_leaves_no_files() throws IOException, InterruptedException {
         Process limited = new ProcessBuilder(
                         "sh",
                         "-c",
@@ -150,7 +150,7 @@ class SnapshotCommandTest {
     }
 
     @Test
-    void what_is_no_whole_snapshot_is_refused_in_a_sentence_and_leaves_nothing() throws IOException {
+    void corrupt_snapshot_is_rejected_and_leaves_no_files() throws IOException {
         byte[] changed = whole.clone();
         changed[20_000] ^= 1;
         requireRefused(changed, "the file is damaged: its checksum does not match");
@@ -160,13 +160,13 @@ class SnapshotCommandTest {
     }
 
     @Test
-    void a_directory_is_no_snapshot() {
+    void directory_is_rejected_as_a_snapshot() {
         assertThat(run("snapshot", "status", directory.toString())).isEqualTo(1);
         assertThat(errors()).isEqualTo("nightjar snapshot: " + directory + " is a directory\n");
     }
 
     @Test
-    void without_a_checksum_damage_is_found_all_the_same() throws IOException {
+    void corruption_is_detected_without_a_checksum() throws IOException {
         byte[] database = Arrays.copyOf(whole, whole.length - 32);
         var _ = Files.write(file, database);
         for (int page = 2; page < database.length / 4096; page++) {
@@ -186,7 +186,7 @@ class SnapshotCommandTest {
     }
 
     @Test
-    void status_tells_what_the_file_holds() throws IOException {
+    void status_summarizes_the_snapshot() throws IOException {
         assertThat(run("snapshot", "status", file.toString())).isZero();
         assertThat(out.toString(StandardCharsets.UTF_8)).matches("[0-9a-f]+, 2, 200, 61 kB, 3.7.0\n");
         assertThat(run("snapshot", "status", "-w=json", file.toString())).isZero();
@@ -195,11 +195,11 @@ class SnapshotCommandTest {
                         "\\{\"hash\":\\d+,\"revision\":2,\"totalKey\":200,\"totalSize\":61440,\"version\":\"3.7.0\"}\n");
         assertThat(run("snapshot", "status", directory.resolve("none").toString()))
                 .isEqualTo(1);
-        assertThat(errors()).contains("there is no file");
+        assertThat(errors()).contains("no such file");
     }
 
     @Test
-    void wrong_words_are_refused() {
+    void invalid_arguments_exit_with_2() {
         assertThat(run("snapshot", "status")).isEqualTo(2);
         assertThat(run("snapshot", "status", file.toString(), "-w", "xml")).isEqualTo(2);
         assertThat(run("snapshot", "forget", file.toString())).isEqualTo(2);

@@ -46,7 +46,7 @@ class StoreCommandTest {
         data = directory.resolve("data");
     }
 
-    /** The command makes the process's log quiet; other tests want to read it. */
+    /** The command raises the root log level, which would affect other tests. */
     @AfterEach
     void giveBackTheLog() {
         ((Logger) LoggerFactory.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME)).setLevel(Level.DEBUG);
@@ -85,8 +85,8 @@ class StoreCommandTest {
         out.reset();
         err.reset();
         Main main = new Main(
-                (_, _) -> {
-                    throw new AssertionError("not to be started");
+                _ -> {
+                    throw new AssertionError("unexpected server start");
                 },
                 new PrintStream(out, true, StandardCharsets.UTF_8),
                 new PrintStream(err, true, StandardCharsets.UTF_8));
@@ -108,15 +108,15 @@ class StoreCommandTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "store | a command is missing",
+                "store | missing command",
                 "store frob | unknown command \"frob\"",
-                "store stat stat | one command at a time",
+                "store stat stat | too many arguments",
                 "store stat --nope | unknown flag: --nope",
                 "store stat --data-dir | flag needs an argument: --data-dir",
-                "store stat -w table | unknown form of output \"table\"",
-                "store verify -w json | verify prints text only"
+                "store stat -w table | unknown output format \"table\"",
+                "store verify -w json | verify does not support JSON output"
             })
-    void a_command_line_that_cannot_be_read_ends_with_two_and_usage(String line, String words) {
+    void malformed_command_line_prints_usage_and_exits_with_2(String line, String words) {
         assertThat(run(Map.of(), line.split(" "))).isEqualTo(2);
         assertThat(text(err)).startsWith("nightjar store: " + words).contains("Usage:");
         assertThat(text(out)).isEmpty();
@@ -124,7 +124,7 @@ class StoreCommandTest {
 
     @ParameterizedTest
     @CsvSource({"verify", "stat"})
-    void a_directory_that_is_not_there_or_not_a_members_is_refused_and_left_alone(String command) throws IOException {
+    void missing_or_foreign_directory_is_rejected_and_not_modified(String command) throws IOException {
         assertThat(run(Map.of(), "store", command, "--data-dir=" + data)).isEqualTo(1);
         assertThat(text(err)).contains("there is no data directory " + data);
         assertThat(data).doesNotExist();
@@ -142,7 +142,7 @@ class StoreCommandTest {
     }
 
     @Test
-    void a_log_that_was_moved_is_verified_where_the_flag_names_it() throws Exception {
+    void moved_log_is_verified_with_wal_dir() throws Exception {
         start().close();
         Path moved = Files.move(data.resolve("wal"), directory.resolve("moved"));
         assertThat(run(Map.of(), "store", "verify", "--data-dir=" + data)).isEqualTo(1);
@@ -159,7 +159,7 @@ class StoreCommandTest {
 
     @ParameterizedTest
     @CsvSource({"verify", "stat"})
-    void a_directory_that_a_server_has_is_refused(String command) throws Exception {
+    void directory_of_a_running_server_is_rejected(String command) throws Exception {
         try (NightjarServer _ = start()) {
             assertThat(run(Map.of(), "store", command, "--data-dir=" + data)).isEqualTo(1);
             assertThat(text(err)).contains("is used by another process: stop the server first");
@@ -169,7 +169,7 @@ class StoreCommandTest {
     }
 
     @Test
-    void a_fresh_members_files_are_whole_and_counted() throws Exception {
+    void new_member_passes_verify_and_stat() throws Exception {
         start().close();
 
         assertThat(run(Map.of(), "store", "verify", "--data-dir=" + data)).isZero();
@@ -190,19 +190,19 @@ class StoreCommandTest {
     }
 
     @Test
-    void a_copy_without_its_consensus_log_is_damage() throws Exception {
+    void missing_raft_log_is_reported_as_damage() throws Exception {
         start().close();
         removeAll(data.resolve("wal"));
 
         assertThat(run(Map.of(), "store", "verify", "--data-dir=" + data)).isEqualTo(1);
 
         assertThat(text(out))
-                .contains("DAMAGED: " + data.resolve("wal") + ", offset 0: missing, though the store holds");
-        assertThat(text(out).lines()).last().isEqualTo("damaged: 1 place");
+                .contains("DAMAGED: " + data.resolve("wal") + ", offset 0: missing, but the store has applied");
+        assertThat(text(out).lines()).last().isEqualTo("damaged: 1 error");
     }
 
     @Test
-    void a_copy_whose_consensus_log_is_older_than_its_store_is_damage() throws Exception {
+    void raft_log_older_than_the_store_is_reported_as_damage() throws Exception {
         start().close();
         Path wal = data.resolve("wal");
         Path older = directory.resolve("older");
@@ -215,14 +215,14 @@ class StoreCommandTest {
 
         assertThat(text(out))
                 .containsPattern("DAMAGED: " + Pattern.quote(wal.toString())
-                        + ", offset 0: entries are missing: it ends at entry \\d+, the newest snapshot at 0, "
+                        + ", offset 0: entries are missing: the log ends at entry \\d+, the newest snapshot at 0, "
                         + "but the store in "
                         + Pattern.quote(data.resolve("store").toString()) + " at \\d+");
-        assertThat(text(out).lines()).last().isEqualTo("damaged: 1 place");
+        assertThat(text(out).lines()).last().isEqualTo("damaged: 1 error");
     }
 
     @Test
-    void a_copy_without_the_snapshots_that_its_log_follows_is_damage() throws Exception {
+    void missing_snapshot_before_the_log_is_reported_as_damage() throws Exception {
         start().close();
         try (SegmentedLog log = SegmentedLog.open(
                 FileSystem.real(),
@@ -238,29 +238,29 @@ class StoreCommandTest {
                 .contains("DAMAGED: " + data.resolve("snap")
                         + ", offset 0: the log begins with entry 2, but " + data.resolve("snap")
                         + " holds no snapshot of the entries before");
-        assertThat(text(out).lines()).last().isEqualTo("damaged: 1 place");
+        assertThat(text(out).lines()).last().isEqualTo("damaged: 1 error");
     }
 
     @Test
-    void a_missing_snapshot_list_is_damage() throws Exception {
+    void missing_snapshot_file_list_is_reported_as_damage() throws Exception {
         start().close();
         Files.createDirectories(data.resolve("snap/snapshot_3"));
 
         assertThat(run(Map.of(), "store", "verify", "--data-dir=" + data)).isEqualTo(1);
 
         assertThat(text(out)).contains("snapshots: 1", "the list of a snapshot's files is missing", "snapshot_3: ");
-        assertThat(text(out).lines()).last().isEqualTo("damaged: 2 places");
+        assertThat(text(out).lines()).last().isEqualTo("damaged: 2 errors");
     }
 
     @Test
-    void an_older_snapshot_that_was_being_removed_is_no_damage() throws Exception {
+    void leftover_older_snapshot_is_not_damage() throws Exception {
         start().close();
         Files.createDirectories(data.resolve("snap/snapshot_2"));
         Files.createDirectories(data.resolve("snap/snapshot_3"));
 
         assertThat(run(Map.of(), "store", "verify", "--data-dir=" + data)).isEqualTo(1);
 
-        assertThat(text(out)).contains("a start would cut off or remove: " + data.resolve("snap/snapshot_2"));
-        assertThat(text(out).lines()).last().isEqualTo("damaged: 2 places"); // both of the newest
+        assertThat(text(out)).contains("repaired at startup: " + data.resolve("snap/snapshot_2"));
+        assertThat(text(out).lines()).last().isEqualTo("damaged: 2 errors"); // both in the newest snapshot
     }
 }

@@ -2,5 +2,5 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Tests of launcher and of the scripts. */
+/** Tests of the launcher and the start scripts. */
 package dev.nightjar.launcher;

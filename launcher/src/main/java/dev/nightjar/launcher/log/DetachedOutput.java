@@ -9,35 +9,27 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Writes log lines on a thread of its own, so that a frozen disk or an unread pipe blocks no thread that logs.
+ * Writes log lines on a dedicated thread, so that a stalled disk or an unread pipe cannot block the threads that log.
  *
- * <p>The caller normally waits for its line, so no line is lost when the process ends. After one write has timed out,
- * lines are queued without waiting until the output has caught up; those that exceed the queue are dropped. Called by
- * one thread at a time.
+ * <p>The caller normally waits for its line, so no line is lost when the process exits. After one write has timed out,
+ * lines are queued without waiting until the output has caught up; lines that exceed the queue are dropped. Not
+ * thread-safe; the appender serializes calls.
  */
 final class DetachedOutput extends OutputStream {
     static final int MAX_QUEUED_BYTES = 1 << 20;
 
-    private static final long IDLE_SECONDS = 60;
-
     private final LogOutput output;
     private final Duration timeout;
     private final AtomicLong queuedBytes = new AtomicLong();
-    private final Executor writer = new ThreadPoolExecutor(
-            0,
-            1,
-            IDLE_SECONDS,
-            TimeUnit.SECONDS,
-            new LinkedBlockingQueue<>(),
-            task -> Thread.ofPlatform().daemon().name("nightjar-log-writer").unstarted(task));
+    private final Executor writer;
 
-    DetachedOutput(LogOutput output, Duration timeout) {
+    /** Creates an output that writes on {@code writer}, which must run its tasks in order. */
+    DetachedOutput(LogOutput output, Executor writer, Duration timeout) {
+        this.writer = writer;
         this.output = output;
         this.timeout = timeout;
     }
@@ -77,7 +69,7 @@ final class DetachedOutput extends OutputStream {
     }
 
     private void await(CountDownLatch done) {
-        boolean interrupted = Thread.interrupted(); // the last line of an interrupted thread matters, too
+        boolean interrupted = Thread.interrupted(); // an interrupted thread must still wait for its line
         try {
             var _ = done.await(timeout.toNanos(), TimeUnit.NANOSECONDS);
         } catch (InterruptedException e) {

@@ -15,13 +15,12 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.spi.LoggingEventBuilder;
 
 /**
- * Sends what libraries log through java.util.logging to our log, which would else be the one kind of line on stderr
- * that is not ours. Any thread. Java makes an instance when such a library first logs, see {@link Logging}; until then
- * it costs nothing.
+ * Forwards {@code java.util.logging} records to SLF4J, so that they appear in the server's log format. Thread-safe.
+ * {@link Logging} registers it as the JUL configuration class, so it is loaded only when a library first uses JUL.
  */
 public final class JulBridge extends Handler {
 
-    /** Called by Java in place of reading its logging configuration. */
+    /** Called by {@link LogManager} instead of reading a configuration file. */
     public JulBridge() {
         java.util.logging.Logger root = LogManager.getLogManager().getLogger("");
         if (root != null) {
@@ -67,17 +66,17 @@ public final class JulBridge extends Handler {
         try {
             return MessageFormat.format(message, parameters);
         } catch (IllegalArgumentException e) {
-            return message; // a message with braces of its own is better shown as it is than not at all
+            return message; // not a valid MessageFormat pattern
         }
     }
 
     @Override
     public void flush() {
-        // each line is flushed by our log
+        // nothing is buffered
     }
 
     @Override
     public void close() {
-        // nothing is held
+        // no resources to release
     }
 }

@@ -15,37 +15,43 @@ import dev.nightjar.server.config.ServerConfig.LogFormat;
 import dev.nightjar.server.logging.JsonText;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
 import java.util.List;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.TimeZone;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Marker;
 import org.slf4j.event.KeyValuePair;
 
 /**
- * Turns an event into one line, as JSON or for people, in etcd's form. Any thread.
+ * Encodes a log event as one line in etcd's JSON or console format. Thread-safe, but must run on the thread that
+ * logged, because it reads the caller from the stack.
  *
- * <p>JSON: {@code {"level":…,"ts":…,"caller":…,"msg":…, fields…, "error":…, "stacktrace":…}}. Fields are the event's
- * key-value pairs; an exception shows as {@code error}, and at level error and above also as {@code stacktrace}. The
- * caller is the logger's class: where in it would cost a stack walk for each line. Console: the same parts with tabs
- * between, the fields as JSON.
+ * <p>JSON: {@code {"level":…,"ts":…,"caller":…,"msg":…, fields…, "error":…, "stacktrace":…}}. The fields are the
+ * event's key-value pairs. An exception appears as {@code error}, and from level error also as {@code stacktrace}. The
+ * console format separates the same parts with tabs and writes the fields as a JSON object.
  */
 final class LineEncoder extends EncoderBase<ILoggingEvent> {
-    /** Loggers are few; a program that makes them without end must not fill the memory. */
-    static final int MAX_CALLERS = 4096;
 
-    /** Characters of a field: anybody may try to log in with a name of a megabyte. */
+    /** Truncates string fields, which may come from unauthenticated clients. */
     static final int MOST_TEXT = 4096;
 
-    private final LogFormat format;
-    private final LogClock clock;
-    private final boolean priorities;
-    private final ConcurrentHashMap<String, String> callers = new ConcurrentHashMap<>();
+    private static final DateTimeFormatter TIME =
+            DateTimeFormatter.ofPattern("yyyy-MM-dd'T'HH:mm:ss.SSSSSSXX", Locale.ROOT);
 
-    /** @param priorities whether lines begin with a number in angle brackets, for the journal */
-    LineEncoder(LogFormat format, LogClock clock, boolean priorities) {
+    private final LogFormat format;
+    /** A {@link TimeZone}, because loading a {@link java.time.ZoneId} searches the class path for providers. */
+    private final TimeZone zone;
+
+    private final boolean priorities;
+
+    /** With {@code priorities}, each line starts with its syslog priority in angle brackets, for the journal. */
+    LineEncoder(LogFormat format, TimeZone zone, boolean priorities) {
         this.priorities = priorities;
         this.format = format;
-        this.clock = clock;
+        this.zone = zone;
     }
 
     @Override
@@ -63,9 +69,9 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
 
     private void appendJson(StringBuilder line, ILoggingEvent event) {
         line.append("{\"level\":\"").append(level(event).text()).append("\",\"ts\":\"");
-        clock.append(line, instant(event));
+        line.append(formatTime(event.getInstant()));
         line.append("\",\"caller\":");
-        JsonString.append(line, caller(event.getLoggerName()));
+        JsonString.append(line, caller(event));
         line.append(",\"msg\":");
         JsonString.append(line, message(event));
         String fields = fields(event);
@@ -76,9 +82,9 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
     }
 
     private void appendConsole(StringBuilder line, ILoggingEvent event) {
-        clock.append(line, instant(event));
+        line.append(formatTime(event.getInstant()));
         line.append('\t').append(level(event).text());
-        line.append('\t').append(caller(event.getLoggerName()));
+        line.append('\t').append(caller(event));
         line.append('\t').append(message(event).replace("\n", "\\n"));
         String fields = fields(event);
         if (!fields.isEmpty()) {
@@ -86,7 +92,7 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
         }
     }
 
-    /** The fields as members of a JSON object, without its braces. */
+    /** Returns the fields as members of a JSON object, without the braces. */
     private String fields(ILoggingEvent event) {
         StringBuilder out = new StringBuilder();
         boolean error = false;
@@ -121,8 +127,7 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
         JsonString.append(out, key);
         out.append(':');
         if (value instanceof Instant time) {
-            clock.append(out.append('"'), time);
-            out.append('"');
+            out.append('"').append(formatTime(time)).append('"');
         } else {
             JsonText.appendValue(out, value);
         }
@@ -133,12 +138,7 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
         return message == null ? "" : message;
     }
 
-    private static Instant instant(ILoggingEvent event) {
-        Instant instant = event.getInstant();
-        return instant == null ? Instant.ofEpochMilli(event.getTimeStamp()) : instant;
-    }
-
-    /** As syslog counts: the graver, the lower. */
+    /** Returns the syslog priority. */
     private static int priority(LogLevel level) {
         return switch (level) {
             case DEBUG -> 7;
@@ -151,10 +151,10 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
 
     static LogLevel level(ILoggingEvent event) {
         List<Marker> markers = event.getMarkerList();
-        if (markers != null && markers.contains(LogMarkers.FATAL)) {
+        if (markers != null && markers.contains(Logging.FATAL)) {
             return LogLevel.FATAL;
         }
-        if (markers != null && markers.contains(LogMarkers.PANIC)) {
+        if (markers != null && markers.contains(Logging.PANIC)) {
             return LogLevel.PANIC;
         }
         return switch (event.getLevel().toInt()) {
@@ -174,24 +174,25 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
                 .equals(event.getFormattedMessage());
     }
 
-    /** {@code a.b.server.node.Proposals} becomes {@code node/Proposals.java:0}. */
-    private String caller(String logger) {
-        String known = callers.get(logger);
-        if (known != null) {
-            return known;
+    /**
+     * Returns the logging call's location as {@code package/File.java:line}, with the last part of the package name.
+     * This walks the stack, but only for lines that have passed the level check and the sampler.
+     */
+    private static String caller(ILoggingEvent event) {
+        StackTraceElement[] frames = event.getCallerData();
+        if (frames.length == 0) {
+            return "unknown:0";
         }
-        int name = logger.lastIndexOf('.');
-        String folder = name < 0 ? "" : logger.substring(logger.lastIndexOf('.', name - 1) + 1, name) + "/";
-        String caller = folder + logger.substring(name + 1) + ".java:0";
-        if (callers.size() < MAX_CALLERS) {
-            callers.put(logger, caller);
-        }
-        return caller;
+        String type = frames[0].getClassName();
+        int dot = type.lastIndexOf('.');
+        String directory = dot < 0 ? "" : type.substring(type.lastIndexOf('.', dot - 1) + 1, dot) + "/";
+        String file = Objects.requireNonNullElse(frames[0].getFileName(), type.substring(dot + 1));
+        return directory + file + ":" + Math.max(0, frames[0].getLineNumber());
     }
 
-    /** Callers whose text is kept. */
-    int callerCount() {
-        return callers.size();
+    /** Formats a time as {@code 2026-01-31T10:20:30.123456Z}, or with an offset such as {@code +0100}. */
+    String formatTime(Instant time) {
+        return TIME.format(time.atOffset(ZoneOffset.ofTotalSeconds(zone.getOffset(time.toEpochMilli()) / 1000)));
     }
 
     @Override

@@ -4,35 +4,55 @@
  */
 package dev.nightjar.launcher.log;
 
+import dev.nightjar.common.fs.OwnerOnlyFiles;
+import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.io.RandomAccessFile;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where lines go; each comes in one call. What cannot be written is lost, and the next line tries again: a full disk or
- * a journal that restarts must neither end the log nor the server. Called by one thread at a time.
+ * A log destination: a standard stream, a file or the systemd journal. Each write is one line.
+ *
+ * <p>Writes never fail. A line that cannot be written is dropped and the next one reopens the destination, so that a
+ * full disk or a journal restart stops neither logging nor the server. Not thread-safe.
  */
 final class LogOutput extends OutputStream {
 
-    /** Opens the real output, at first and after each failure. */
+    /** Opens the destination, initially and after each failure. */
     @FunctionalInterface
     interface Opener {
         OutputStream open() throws IOException;
     }
 
+    static final Path JOURNAL_SOCKET = Path.of("/run/systemd/journal/stdout");
+
+    /** The identifier for {@code journalctl -t}. */
+    private static final String JOURNAL_IDENTIFIER = "nightjar";
+
+    private static final int SYSLOG_INFO = 6;
+
     private final Opener opener;
     private @Nullable OutputStream stream;
 
-    /** @throws IOException if it cannot be opened now */
+    /** Opens the destination; throws if this first attempt fails. */
     LogOutput(Opener opener) throws IOException {
         this.opener = opener;
         this.stream = opener.open();
     }
 
-    /** For standard output or error, which stay open: once closed, nothing of the process could get there any more. */
+    /** Writes to standard output or error. They are never closed, because they could not be reopened. */
     static LogOutput standard(FileDescriptor descriptor) throws IOException {
         OutputStream stream = new FileOutputStream(descriptor) {
             @Override
@@ -42,7 +62,57 @@ final class LogOutput extends OutputStream {
     }
 
     static LogOutput file(Path path) throws IOException {
-        return new LogOutput(() -> new LogFile(path));
+        return new LogOutput(() -> openForAppend(path));
+    }
+
+    /**
+     * Opens a log file. A new file is owner-only; an existing one keeps its mode. A partial last line, as left by a
+     * full disk, is terminated so that it cannot corrupt the next line.
+     */
+    static OutputStream openForAppend(Path path) throws IOException {
+        if (!Files.exists(path)) {
+            OwnerOnlyFiles.open(path, StandardOpenOption.CREATE, StandardOpenOption.WRITE)
+                    .close();
+        }
+        boolean partialLine = Files.isRegularFile(path) && Files.isReadable(path) && endsWithPartialLine(path);
+        OutputStream out = new FileOutputStream(path.toFile(), true);
+        if (partialLine) {
+            // Deferred until the next line is flushed, so that opening succeeds even if the disk is still full.
+            out = new BufferedOutputStream(out);
+            out.write('\n');
+        }
+        return out;
+    }
+
+    private static boolean endsWithPartialLine(Path path) throws IOException {
+        try (RandomAccessFile file = new RandomAccessFile(path.toFile(), "r")) {
+            file.seek(Math.max(0, file.length() - 1));
+            int last = file.read();
+            return last >= 0 && last != '\n';
+        }
+    }
+
+    /** Writes to journald's stream socket, where each line becomes an entry. */
+    static LogOutput journal(Path socket) throws IOException {
+        return new LogOutput(() -> connect(socket));
+    }
+
+    private static OutputStream connect(Path socket) throws IOException {
+        SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
+        try {
+            var _ = channel.connect(UnixDomainSocketAddress.of(socket));
+            // The stream header: identifier, unit (detected by journald), default priority, whether lines have a
+            // priority prefix, and whether to forward to syslog, the kernel log and the console.
+            String greeting = JOURNAL_IDENTIFIER + "\n\n" + SYSLOG_INFO + "\n1\n0\n0\n0\n";
+            ByteBuffer bytes = ByteBuffer.wrap(greeting.getBytes(StandardCharsets.UTF_8));
+            while (bytes.hasRemaining()) {
+                var _ = channel.write(bytes);
+            }
+            return Channels.newOutputStream(channel);
+        } catch (IOException e) {
+            channel.close();
+            throw new IOException("can't find journal (" + socket + ": " + e.getMessage() + ")", e);
+        }
     }
 
     @Override
@@ -54,6 +124,7 @@ final class LogOutput extends OutputStream {
                 stream = open;
             }
             open.write(bytes, offset, length);
+            open.flush();
         } catch (IOException e) {
             close();
         }
@@ -72,7 +143,7 @@ final class LogOutput extends OutputStream {
             try {
                 open.close();
             } catch (IOException e) {
-                // there is nowhere to tell it
+                // cannot be logged
             }
         }
     }

@@ -11,20 +11,18 @@ import dev.nightjar.server.config.LogLevel;
 import java.util.concurrent.atomic.AtomicLongArray;
 
 /**
- * Keeps a flood of equal lines from drowning the others: of each message and level, a second shows the first hundred
- * and then every hundredth. Lines below the wanted level are dropped, too. Any thread.
+ * Samples repeated log lines as etcd's zap logger does: per message, level and second, it passes the first 100 lines
+ * and then every 100th. Also drops lines below the configured level, which may be above Logback's highest. Thread-safe.
  *
- * <p>Messages share a fixed number of counters by hash, so two messages may rarely share one. A counter holds its
- * second in the upper bits and its count in the lower ones, and changes in one step.
+ * <p>Messages are hashed to a fixed number of counters, so two messages occasionally share one. A counter holds the
+ * second in its upper bits and the count in its lower bits, and is updated atomically.
  */
 final class LogSampler extends Filter<ILoggingEvent> {
-    /** Lines of one message that a second shows in full: more than normal life ever has. */
     static final int FIRST = 100;
 
-    /** After those, one line in so many. */
     static final int THEREAFTER = 100;
 
-    /** Enough for all messages of the program to have one each, nearly; 32 KiB. */
+    /** Makes collisions between the server's messages rare; 32 KiB. */
     private static final int COUNTERS = 4096;
 
     private static final int COUNT_BITS = 24;
@@ -51,7 +49,7 @@ final class LogSampler extends Filter<ILoggingEvent> {
         return shown ? FilterReply.NEUTRAL : FilterReply.DENY;
     }
 
-    /** Counts one more in the given second; returns how many that makes. */
+    /** Increments a counter, resetting it in a new second, and returns the count. */
     private long next(int index, long second) {
         long after = counters.updateAndGet(index, before -> {
             boolean same = before >>> COUNT_BITS == second && (before & COUNT_MASK) < COUNT_MASK;

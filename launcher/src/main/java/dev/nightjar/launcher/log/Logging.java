@@ -8,38 +8,55 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.classic.util.LogbackMDCAdapter;
 import ch.qos.logback.core.OutputStreamAppender;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
+import java.io.ByteArrayOutputStream;
 import java.io.FileDescriptor;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.InstantSource;
 import java.util.List;
 import java.util.TimeZone;
-import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.ILoggerFactory;
+import org.slf4j.IMarkerFactory;
 import org.slf4j.LoggerFactory;
+import org.slf4j.Marker;
+import org.slf4j.helpers.BasicMarkerFactory;
+import org.slf4j.spi.MDCAdapter;
+import org.slf4j.spi.SLF4JServiceProvider;
 
 /**
- * Sets up the log of a server process. Called once, by the main thread, before anything logs; an embedded server leaves
- * logging to its host. All is done in code: no search for configuration files, which costs time and lets a stray file
- * on the class path change what tools wait for.
+ * Configures logging for the server process. Must be called by the main thread before anything logs.
+ *
+ * <p>Logback is configured in code. Its search for configuration files slows startup, and would let a stray file on the
+ * class path change the lines that tools wait for.
  */
 public final class Logging {
-    /** A full file is compressed in a second or two, which no line should wait for; there is seldom one to see to. */
-    private static final Executor HOUSEKEEPER = task -> {
-        Thread thread = new Thread(
-                () -> {
-                    synchronized (Logging.class) {
-                        task.run();
-                    }
-                },
-                "nightjar-log-files");
-        thread.setDaemon(true);
-        thread.start();
-    };
+    /** Marks an error as etcd's level "fatal", which SLF4J lacks. Logging it does not exit the process. */
+    public static final Marker FATAL = new BasicMarkerFactory().getDetachedMarker("fatal");
+
+    /** Marks an error as etcd's level "panic". */
+    public static final Marker PANIC = new BasicMarkerFactory().getDetachedMarker("panic");
+
+    /** Stack frames with these class name prefixes only forward log calls, and are skipped to find the caller. */
+    private static final List<String> FORWARDING_CLASSES = List.of(
+            "org.slf4j.",
+            "io.netty.util.internal.logging.",
+            "java.",
+            "jdk.",
+            "sun.",
+            "dev.nightjar.launcher.log.JulBridge",
+            PrintedLines.class.getName());
 
     /** How long a thread waits for its line to be written; well below the default election timeout. */
     private static final Duration WRITE_TIMEOUT = Duration.ofMillis(400);
@@ -48,50 +65,50 @@ public final class Logging {
 
     private Logging() {}
 
-    /** Has what libraries print become lines of the log, from its start on; for the process's own main method. */
+    /**
+     * Redirects {@code System.out} and {@code System.err}, so that what libraries print becomes log lines once logging
+     * has started.
+     */
     public static void takePrintedLines() {
         System.setOut(PrintedLines.instead(System.out));
         System.setErr(PrintedLines.instead(System.err));
     }
 
-    /** Whether there is a log. */
-    static boolean isStarted() {
-        return started;
-    }
-
-    /** Makes {@code config} hold for this process, for lines of java.util.logging, too. */
+    /** Applies the configuration to the whole process, including {@code java.util.logging}. */
     public static void start(ServerConfig.Log config) throws IOException {
         System.setProperty("slf4j.provider", LogProvider.class.getName());
         System.setProperty("slf4j.internal.verbosity", "ERROR");
         System.setProperty("java.util.logging.config.class", JulBridge.class.getName());
         if (!(LoggerFactory.getILoggerFactory() instanceof LoggerContext context)) {
-            throw new IllegalStateException("another logging system was chosen before: "
+            throw new IllegalStateException("another SLF4J provider is already bound: "
                     + LoggerFactory.getILoggerFactory().getClass().getName());
         }
         configure(context, config);
         started = true;
     }
 
-    /** For a command that prints on a terminal: what libraries have to say stays out of that, but for errors. */
-    public static void startQuietly() throws IOException {
-        start(new ServerConfig.Log(LogLevel.ERROR, ServerConfig.LogFormat.CONSOLE, List.of("stderr"), null));
+    /** Logs to standard error, for subcommands and for errors in the logging configuration. */
+    public static void startOnStderr(LogLevel level, ServerConfig.LogFormat format) throws IOException {
+        start(new ServerConfig.Log(level, format, List.of("stderr"), null));
     }
 
-    /** Makes {@code config} hold for all loggers of {@code context}. */
+    /** Replaces the configuration of a logger context. */
     static void configure(LoggerContext context, ServerConfig.Log config) throws IOException {
         context.reset();
+        context.getFrameworkPackages().addAll(FORWARDING_CLASSES);
+        context.setMaxCallerDataDepth(1);
         Logger root = context.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);
         root.setLevel(threshold(config.level()));
-        // What libraries tell is about themselves, and more than what we tell: one level graver than ours.
+        // Libraries are more verbose than the server, so their threshold is one level higher.
         Level library = config.level() == LogLevel.DEBUG ? Level.INFO : Level.WARN;
         context.getLogger("io.netty").setLevel(stricter(root.getLevel(), library));
         context.getLogger("com.alipay.sofa").setLevel(stricter(root.getLevel(), library));
-        // Warns at each first start that there is no snapshot yet.
+        // Warns on every first start that there is no snapshot yet.
         context.getLogger("com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotStorage")
                 .setLevel(Level.ERROR);
-        // Warns twice a second of a member that is away; the network tells of that itself, once.
+        // Warns twice per second about an unreachable member, which the peer transport already reports once.
         context.getLogger("com.alipay.sofa.jraft.core.Replicator").setLevel(Level.ERROR);
-        // Calls a collector that is away an error, again and again; what sends to it tells of that itself.
+        // Repeatedly logs errors about an unreachable collector, which the trace exporter already reports.
         context.getLogger("io.opentelemetry").setLevel(Level.OFF);
         for (String output : config.outputs()) {
             root.addAppender(appender(context, config, output));
@@ -101,8 +118,8 @@ public final class Logging {
     private static OutputStreamAppender<ILoggingEvent> appender(
             LoggerContext context, ServerConfig.Log config, String output) throws IOException {
         LogOutput stream = open(output, config.rotation());
-        LineEncoder encoder = new LineEncoder(
-                config.format(), new LogClock(TimeZone.getDefault()), output.equals(ServerConfig.Log.JOURNAL));
+        LineEncoder encoder =
+                new LineEncoder(config.format(), TimeZone.getDefault(), output.equals(ServerConfig.Log.JOURNAL));
         encoder.setContext(context);
         encoder.start();
         LogSampler sampler = new LogSampler(config.level());
@@ -113,7 +130,7 @@ public final class Logging {
         appender.setName("log");
         appender.setEncoder(encoder);
         appender.addFilter(sampler);
-        appender.setOutputStream(new DetachedOutput(stream, WRITE_TIMEOUT));
+        appender.setOutputStream(new DetachedOutput(stream, newSerialExecutor("nightjar-log-writer"), WRITE_TIMEOUT));
         appender.start();
         return appender;
     }
@@ -122,19 +139,32 @@ public final class Logging {
         return switch (output) {
             case "stderr" -> LogOutput.standard(FileDescriptor.err);
             case "stdout" -> LogOutput.standard(FileDescriptor.out);
-            case ServerConfig.Log.JOURNAL -> Journal.open(Journal.SOCKET);
+            case ServerConfig.Log.JOURNAL -> LogOutput.journal(LogOutput.JOURNAL_SOCKET);
             default -> openFile(Path.of(output), rotation);
         };
     }
 
     private static LogOutput openFile(Path path, ServerConfig.@Nullable Rotation rotation) throws IOException {
         try {
-            return rotation == null || path.startsWith("/dev")
-                    ? LogOutput.file(path)
-                    : new LogOutput(() -> new RotatedFile(path, rotation, InstantSource.system(), HOUSEKEEPER));
+            if (rotation == null || path.startsWith("/dev")) {
+                return LogOutput.file(path);
+            }
+            ExecutorService background = newSerialExecutor("nightjar-log-files");
+            return new LogOutput(() -> new RollingLogFile(path, rotation, background));
         } catch (IOException e) {
             throw new IOException("open sink \"" + path + "\": " + e.getMessage(), e);
         }
+    }
+
+    /** Returns an executor that runs tasks in order on one daemon thread, which exits when idle. */
+    static ExecutorService newSerialExecutor(String threadName) {
+        return new ThreadPoolExecutor(
+                0,
+                1,
+                1,
+                TimeUnit.MINUTES,
+                new LinkedBlockingQueue<>(),
+                task -> Thread.ofPlatform().daemon().name(threadName).unstarted(task));
     }
 
     private static Level stricter(Level a, Level b) {
@@ -148,5 +178,79 @@ public final class Logging {
             case WARN -> Level.WARN;
             case ERROR, PANIC, FATAL -> Level.ERROR;
         };
+    }
+
+    /** Converts printed text to log lines. Thread-safe. */
+    private static final class PrintedLines extends OutputStream {
+        /** Longer lines are split. */
+        private static final int MOST_BYTES = 8192;
+
+        private final PrintStream before;
+        private final ByteArrayOutputStream line = new ByteArrayOutputStream();
+
+        /** Text goes to {@code before} until logging has started. */
+        private PrintedLines(PrintStream before) {
+            this.before = before;
+        }
+
+        static PrintStream instead(PrintStream stream) {
+            return new PrintStream(new PrintedLines(stream), true, StandardCharsets.UTF_8);
+        }
+
+        @Override
+        public synchronized void write(int value) {
+            if (value == '\n' || line.size() == MOST_BYTES) {
+                end();
+            }
+            if (value != '\n' && value != '\r') {
+                line.write(value);
+            }
+        }
+
+        private void end() {
+            String text = line.toString(StandardCharsets.UTF_8);
+            line.reset();
+            if (!started) {
+                before.println(text);
+            } else if (!text.isBlank()) {
+                LoggerFactory.getLogger(PrintedLines.class).warn(text);
+            }
+        }
+    }
+
+    /**
+     * Provides SLF4J with a Logback context, bypassing Logback's search for configuration files. Instantiated by SLF4J.
+     */
+    public static final class LogProvider implements SLF4JServiceProvider {
+        private final LoggerContext context = new LoggerContext();
+        private final IMarkerFactory markers = new BasicMarkerFactory();
+        private final LogbackMDCAdapter mdc = new LogbackMDCAdapter();
+
+        @Override
+        public void initialize() {
+            context.setName("nightjar");
+            context.setMDCAdapter(mdc);
+            context.start();
+        }
+
+        @Override
+        public ILoggerFactory getLoggerFactory() {
+            return context;
+        }
+
+        @Override
+        public IMarkerFactory getMarkerFactory() {
+            return markers;
+        }
+
+        @Override
+        public MDCAdapter getMDCAdapter() {
+            return mdc;
+        }
+
+        @Override
+        public String getRequestedApiVersion() {
+            return "2.0.99";
+        }
     }
 }

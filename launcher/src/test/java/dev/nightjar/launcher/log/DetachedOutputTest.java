@@ -33,16 +33,18 @@ class DetachedOutputTest {
     @Test
     void a_line_is_written_before_the_call_returns() throws IOException {
         thawed.complete(null);
-        try (DetachedOutput output = new DetachedOutput(new LogOutput(() -> file), Duration.ofMinutes(1))) {
+        try (DetachedOutput output = new DetachedOutput(
+                new LogOutput(() -> file), Logging.newSerialExecutor("test-log-writer"), Duration.ofMinutes(1))) {
             output.write(new byte[] {1, 2, 3}, 1, 2);
             assertThat(file.toByteArray()).containsExactly(2, 3);
         }
     }
 
     @Test
-    void a_frozen_output_blocks_no_caller_and_gets_a_bounded_backlog_later() throws IOException {
+    void stalled_output_blocks_no_caller_and_its_backlog_is_bounded() throws IOException {
         byte[] line = new byte[1024];
-        try (DetachedOutput output = new DetachedOutput(new LogOutput(() -> file), Duration.ofMillis(100))) {
+        try (DetachedOutput output = new DetachedOutput(
+                new LogOutput(() -> file), Logging.newSerialExecutor("test-log-writer"), Duration.ofMillis(100))) {
             for (int i = 0; i < 2 * DetachedOutput.MAX_QUEUED_BYTES / line.length; i++) {
                 output.write(line);
             }

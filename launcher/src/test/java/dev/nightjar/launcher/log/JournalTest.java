@@ -46,33 +46,33 @@ final class JournalTest {
 
     private static byte[] line(Level level, String message) {
         LoggingEvent event = new LoggingEvent();
-        event.setLoggerName("a.b.C");
+        event.setCallerData(new StackTraceElement[] {new StackTraceElement("a.b.C", "run", "C.java", 12)});
         event.setLevel(level);
         event.setMessage(message);
         event.setInstant(Instant.EPOCH);
-        return new LineEncoder(LogFormat.JSON, new LogClock(TimeZone.getTimeZone("UTC")), true).encode(event);
+        return new LineEncoder(LogFormat.JSON, TimeZone.getTimeZone("UTC"), true).encode(event);
     }
 
     @Test
-    void each_line_is_an_entry_with_its_priority() throws IOException {
+    void each_line_is_prefixed_with_its_priority() throws IOException {
         try (ServerSocketChannel journal = listen();
-                LogOutput out = Journal.open(directory.resolve("stdout"));
+                LogOutput out = LogOutput.journal(directory.resolve("stdout"));
                 BufferedReader in = accept(journal)) {
             assertGreets(in);
             out.write(line(Level.WARN, "careful"));
             out.write(line(Level.DEBUG, "by the way"));
             assertThat(in.readLine())
                     .isEqualTo("<4>{\"level\":\"warn\",\"ts\":\"1970-01-01T00:00:00.000000Z\","
-                            + "\"caller\":\"b/C.java:0\",\"msg\":\"careful\"}");
+                            + "\"caller\":\"b/C.java:12\",\"msg\":\"careful\"}");
             assertThat(in.readLine()).startsWith("<7>{\"level\":\"debug\"");
         }
     }
 
     @Test
-    void a_journal_that_restarts_gets_the_lines_after_that() throws IOException {
+    void output_reconnects_after_a_journal_restart() throws IOException {
         LogOutput out;
         try (ServerSocketChannel journal = listen()) {
-            out = Journal.open(directory.resolve("stdout"));
+            out = LogOutput.journal(directory.resolve("stdout"));
             accept(journal).close();
         }
         out.write(line(Level.INFO, "lost"));
@@ -89,8 +89,8 @@ final class JournalTest {
     }
 
     @Test
-    void where_there_is_no_journal_that_is_said() {
-        assertThatThrownBy(() -> Journal.open(directory.resolve("none")))
+    void missing_journal_fails_to_open() {
+        assertThatThrownBy(() -> LogOutput.journal(directory.resolve("none")))
                 .isInstanceOf(IOException.class)
                 .hasMessageStartingWith("can't find journal (" + directory.resolve("none"));
     }

@@ -9,7 +9,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -18,17 +20,30 @@ class LogOutputTest {
     Path directory;
 
     @Test
-    void standard_error_takes_lines_after_a_failure_and_after_new_settings() throws IOException {
+    void standard_stream_stays_usable_after_close() throws IOException {
         Path file = directory.resolve("stderr");
         try (FileOutputStream stream = new FileOutputStream(file.toFile())) {
             LogOutput first = LogOutput.standard(stream.getFD());
             write(first, "one");
-            first.close(); // as after a failed write, and when another log takes its place
+            first.close(); // happens after a failed write and on reconfiguration
             write(first, "two");
             write(LogOutput.standard(stream.getFD()), "three");
         }
 
         assertThat(file).hasContent("one\ntwo\nthree\n");
+    }
+
+    @Test
+    void partial_line_is_terminated_when_the_file_is_reopened() throws IOException {
+        Path file = Files.writeString(directory.resolve("etcd.log"), "one\ntw");
+
+        for (String line : List.of("three", "four")) {
+            try (LogOutput output = LogOutput.file(file)) {
+                write(output, line);
+            }
+        }
+
+        assertThat(file).hasContent("one\ntw\nthree\nfour\n");
     }
 
     private static void write(LogOutput output, String line) {

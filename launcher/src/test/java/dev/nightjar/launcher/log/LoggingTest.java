@@ -5,15 +5,16 @@
 package dev.nightjar.launcher.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.LoggerContext;
-import ch.qos.logback.classic.spi.LoggingEvent;
+import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.util.LogbackMDCAdapter;
+import ch.qos.logback.core.read.ListAppender;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerConfig.LogFormat;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -42,7 +43,7 @@ class LoggingTest {
     }
 
     @Test
-    void a_json_line_has_etcds_keys_in_etcds_order() throws IOException {
+    void json_line_has_etcds_keys_in_etcds_order() throws IOException {
         Logger log = logger(LogLevel.INFO, LogFormat.JSON);
 
         log.atInfo()
@@ -57,12 +58,12 @@ class LoggingTest {
                 .singleElement()
                 .asString()
                 .matches("\\{\"level\":\"info\",\"ts\":\"" + TIME
-                        + "\",\"caller\":\"node/Node\\.java:0\",\"msg\":\"serving\",\"took\":\"10ms\",\"count\":3,\"yes\":true,\"path\":\"a/b\","
+                        + "\",\"caller\":\"log/LoggingTest\\.java:[1-9]\\d*\",\"msg\":\"serving\",\"took\":\"10ms\",\"count\":3,\"yes\":true,\"path\":\"a/b\","
                         + "\"urls\":\\[\"http://a:1\",\"http://b:2\"]}");
     }
 
     @Test
-    void an_exception_is_an_error_and_from_level_error_on_a_stack_trace() throws IOException {
+    void exception_adds_an_error_field_and_from_level_error_a_stack_trace() throws IOException {
         Logger log = logger(LogLevel.INFO, LogFormat.JSON);
 
         log.atWarn().setCause(new IOException("disk \"a\"\nfull")).log("slow");
@@ -89,7 +90,7 @@ class LoggingTest {
     }
 
     @Test
-    void any_text_stays_on_its_line() throws IOException {
+    void control_characters_are_escaped() throws IOException {
         Logger log = logger(LogLevel.INFO, LogFormat.JSON);
         Map<String, Object> fields = new LinkedHashMap<>();
         fields.put("a", null);
@@ -104,7 +105,7 @@ class LoggingTest {
     }
 
     @Test
-    void a_long_text_from_a_client_is_cut() throws IOException {
+    void long_string_field_is_truncated() throws IOException {
         logger(LogLevel.INFO, LogFormat.JSON)
                 .atWarn()
                 .addKeyValue("user", "u".repeat(1_000_000))
@@ -114,12 +115,12 @@ class LoggingTest {
     }
 
     @Test
-    void the_levels_above_error_have_etcds_names() throws IOException {
+    void levels_above_error_have_etcds_names() throws IOException {
         Logger log = logger(LogLevel.FATAL, LogFormat.JSON);
 
         log.error("no");
-        log.error(LogMarkers.PANIC, "no");
-        log.error(LogMarkers.FATAL, "yes");
+        log.error(Logging.PANIC, "no");
+        log.error(Logging.FATAL, "yes");
 
         assertThat(lines()).singleElement().asString().contains("\"level\":\"fatal\"", "\"msg\":\"yes\"");
     }
@@ -137,27 +138,26 @@ class LoggingTest {
     }
 
     @Test
-    void libraries_are_heard_one_level_above_our_own() throws IOException {
+    void library_threshold_is_one_level_higher() throws IOException {
         Logger log = logger(LogLevel.DEBUG, LogFormat.JSON);
         Logger library = context.getLogger("io.netty.channel");
-        log.debug("ours");
-        library.debug("theirs");
-        library.info("theirs, graver");
+        log.debug("server");
+        library.debug("library, below threshold");
+        library.info("library, above threshold");
         assertThat(lines()).hasSize(2);
 
         logger(LogLevel.INFO, LogFormat.JSON);
-        library.info("theirs");
-        library.warn("theirs, graver");
+        library.info("library, below threshold");
+        library.warn("library, above threshold");
         assertThat(lines()).hasSize(3);
 
         logger(LogLevel.ERROR, LogFormat.JSON);
-        library.warn("theirs");
+        library.warn("library, below threshold");
         assertThat(lines()).hasSize(3);
     }
 
     @Test
-    void a_leader_that_steps_down_before_its_first_commit_is_a_warning_and_other_failures_are_errors()
-            throws IOException {
+    void jraft_step_down_before_the_first_commit_is_downgraded_to_a_warning() throws IOException {
         logger(LogLevel.INFO, LogFormat.JSON);
         Logger jraft = context.getLogger("com.alipay.sofa.jraft.core.NodeImpl");
 
@@ -170,18 +170,19 @@ class LoggingTest {
     }
 
     @Test
-    void a_console_line_has_tabs_between_its_parts() throws IOException {
+    void console_line_is_tab_separated() throws IOException {
         Logger log = logger(LogLevel.INFO, LogFormat.CONSOLE);
 
         log.atWarn().addKeyValue("size", 1).log("two\nlines");
         log.info("plain");
 
-        assertThat(lines().get(0)).matches(TIME + "\twarn\tnode/Node\\.java:0\ttwo\\\\nlines\t\\{\"size\":1}");
-        assertThat(lines().get(1)).matches(TIME + "\tinfo\tnode/Node\\.java:0\tplain");
+        assertThat(lines().get(0))
+                .matches(TIME + "\twarn\tlog/LoggingTest\\.java:[1-9]\\d*\ttwo\\\\nlines\t\\{\"size\":1}");
+        assertThat(lines().get(1)).matches(TIME + "\tinfo\tlog/LoggingTest\\.java:[1-9]\\d*\tplain");
     }
 
     @Test
-    void a_flood_of_one_message_shows_the_first_hundred_and_then_every_hundredth() throws IOException {
+    void repeated_message_is_sampled_after_the_first_hundred() throws IOException {
         Logger log = logger(LogLevel.INFO, LogFormat.JSON);
         List<Long> seconds = new ArrayList<>();
 
@@ -202,26 +203,33 @@ class LoggingTest {
     }
 
     @Test
-    void loggers_without_end_do_not_fill_the_memory() {
-        LineEncoder encoder = new LineEncoder(LogFormat.JSON, new LogClock(TimeZone.getTimeZone("UTC")), false);
-        String line = "";
-        for (int i = 0; i < LineEncoder.MAX_CALLERS + 10; i++) {
-            LoggingEvent event = new LoggingEvent();
-            event.setLoggerName("a.b.Made" + i);
-            event.setLevel(ch.qos.logback.classic.Level.INFO);
-            event.setMessage("x");
-            event.setInstant(Instant.EPOCH);
-            line = new String(encoder.encode(event), StandardCharsets.UTF_8);
-        }
+    void caller_is_the_file_and_line_of_the_logging_call() throws IOException {
+        Logger log = logger(LogLevel.INFO, LogFormat.JSON);
 
-        assertThat(encoder.callerCount()).isEqualTo(LineEncoder.MAX_CALLERS);
-        assertThat(line)
-                .isEqualTo("{\"level\":\"info\",\"ts\":\"1970-01-01T00:00:00.000000Z\",\"caller\":\"b/Made"
-                        + (LineEncoder.MAX_CALLERS + 9) + ".java:0\",\"msg\":\"x\"}\n");
+        int line = new Throwable().getStackTrace()[0].getLineNumber();
+        log.info("classic");
+        log.atInfo().addKeyValue("key", 1).log("fluent");
+
+        assertThat(lines().get(0)).contains("\"caller\":\"log/LoggingTest.java:" + (line + 1) + "\"");
+        assertThat(lines().get(1)).contains("\"caller\":\"log/LoggingTest.java:" + (line + 2) + "\"");
     }
 
     @Test
-    void times_follow_the_zone_and_show_microseconds() {
+    void caller_is_not_computed_for_lines_that_are_not_written() throws IOException {
+        Logger log = logger(LogLevel.FATAL, LogFormat.JSON);
+        ListAppender<ILoggingEvent> events = new ListAppender<>();
+        events.start();
+        context.getLogger(Logger.ROOT_LOGGER_NAME).addAppender(events);
+
+        log.info("disabled, so no event is created");
+        log.error("filtered");
+        log.error(Logging.FATAL, "written");
+
+        assertThat(events.list).extracting(ILoggingEvent::hasCallerData).containsExactly(false, true);
+    }
+
+    @Test
+    void timestamps_have_microseconds_and_the_zone_offset() {
         assertThat(time("UTC", "2026-01-31T10:20:30.000001999Z")).isEqualTo("2026-01-31T10:20:30.000001Z");
         assertThat(time("UTC", "2026-01-31T10:20:00Z")).isEqualTo("2026-01-31T10:20:00.000000Z");
         assertThat(time("Europe/Berlin", "2026-07-31T23:20:30.5Z")).isEqualTo("2026-08-01T01:20:30.500000+0200");
@@ -229,8 +237,8 @@ class LoggingTest {
     }
 
     @Test
-    void a_path_that_cannot_be_written_is_told() {
-        org.assertj.core.api.Assertions.assertThatThrownBy(() -> Logging.configure(
+    void unwritable_path_fails_configuration() {
+        assertThatThrownBy(() -> Logging.configure(
                         context,
                         new ServerConfig.Log(
                                 LogLevel.INFO,
@@ -241,9 +249,7 @@ class LoggingTest {
     }
 
     private static String time(String zone, String instant) {
-        StringBuilder out = new StringBuilder();
-        new LogClock(TimeZone.getTimeZone(zone)).append(out, Instant.parse(instant));
-        return out.toString();
+        return new LineEncoder(LogFormat.JSON, TimeZone.getTimeZone(zone), false).formatTime(Instant.parse(instant));
     }
 
     private Logger logger(LogLevel level, LogFormat format) throws IOException {

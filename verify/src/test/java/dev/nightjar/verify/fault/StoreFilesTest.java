@@ -81,7 +81,7 @@ class StoreFilesTest {
         Commands.Result verified = store("verify", server);
         assertThat(verified.exitCode()).as(verified.output()).isZero();
         assertThat(verified.output())
-                .contains("a start would cut off or remove: " + store
+                .contains("repaired at startup: " + store
                         + ", offset 0: it ends at entry 0; the newest snapshot, at entry ");
         server.start();
         try (ApiClient api = new ApiClient(server.endpoint())) {
