@@ -28,7 +28,7 @@ final class DevCluster implements AutoCloseable {
     record Ports(int client, int peer) {}
 
     /** The data directory of the training cluster. Set only by the training run, which also deletes it. */
-    private static final String DIRECTORY_PROPERTY = "nightjar.training";
+    private static final String TRAINING_DIRECTORY_PROPERTY = "nightjar.training";
 
     private static final int TRAINING_MEMBERS = 3;
 
@@ -66,8 +66,8 @@ final class DevCluster implements AutoCloseable {
      * During the training run for the AOT cache, starts a cluster and restarts its leader, so that the cache covers
      * bootstrap, election and recovery. Does nothing otherwise.
      */
-    static void runIfRequested() throws StartFailure {
-        String directory = System.getProperty(DIRECTORY_PROPERTY);
+    static void runTrainingIfRequested() throws StartFailure {
+        String directory = System.getProperty(TRAINING_DIRECTORY_PROPERTY);
         if (directory != null) {
             try (DevCluster cluster = start(Path.of(directory), freePorts(TRAINING_MEMBERS))) {
                 cluster.restartLeader();
@@ -116,10 +116,10 @@ final class DevCluster implements AutoCloseable {
         try {
             var starts = new ExecutorCompletionService<Integer>(threads);
             for (int i = 0; i < configs.size(); i++) {
-                int number = i;
+                int index = i;
                 var _ = starts.submit(() -> {
-                    members.put(number, NightjarServer.start(configs.get(number)));
-                    return number;
+                    members.put(index, NightjarServer.start(configs.get(index)));
+                    return index;
                 });
             }
             for (int i = 0; i < configs.size(); i++) {

@@ -48,15 +48,16 @@ final class DevClusterCommand {
     /** Returns the exit code, or {@link Main#KEEP_RUNNING} if the cluster has started. */
     int run(List<String> arguments) {
         try {
-            CommandWords line = CommandWords.read(arguments, Set.of("data-dir"), Set.of());
-            if (line.help()) {
+            CommandArguments args = CommandArguments.parse(arguments, Set.of("data-dir"), Set.of());
+            if (args.isHelp()) {
                 out.print(USAGE);
                 return Main.EXIT_OK;
             }
-            if (!line.words().isEmpty()) {
-                throw new ConfigException("unknown argument \"" + line.words().getFirst() + "\"");
+            if (!args.positional().isEmpty()) {
+                throw new ConfigException(
+                        "unknown argument \"" + args.positional().getFirst() + "\"");
             }
-            return start(Path.of(line.value("data-dir", NAME)));
+            return start(Path.of(args.value("data-dir", NAME)));
         } catch (ConfigException e) {
             err.println("nightjar dev-cluster: " + e.getMessage());
             err.print(USAGE);

@@ -39,7 +39,7 @@ public final class Main {
     static final int KEEP_RUNNING = -1;
 
     /** The check is infrequent because its cost grows with the number of open descriptors. */
-    private static final int DESCRIPTORS_SECONDS = 30;
+    private static final int DESCRIPTOR_CHECK_INTERVAL_SECONDS = 30;
 
     private final ServerProcess.Launcher launcher;
     private final PrintStream out;
@@ -55,16 +55,16 @@ public final class Main {
         // The JVM's DNS cache (30 s, and 10 s for failures) is too slow for a member that restarts with a new address.
         Security.setProperty("networkaddress.cache.ttl", "0");
         Security.setProperty("networkaddress.cache.negative.ttl", "0");
-        Main program = new Main(new ServerProcess.NightjarLauncher(), System.out, System.err);
-        Logging.takePrintedLines();
-        int code = program.run(List.of(arguments), System.getenv());
+        Main main = new Main(new ServerProcess.NightjarLauncher(), System.out, System.err);
+        Logging.redirectStandardStreams();
+        int code = main.run(List.of(arguments), System.getenv());
         if (code != KEEP_RUNNING) {
             System.exit(code);
         }
         ProcessLimits limits = new ProcessLimits();
         while (true) {
-            TimeUnit.SECONDS.sleep(DESCRIPTORS_SECONDS);
-            limits.watch();
+            TimeUnit.SECONDS.sleep(DESCRIPTOR_CHECK_INTERVAL_SECONDS);
+            limits.checkDescriptorUsage();
         }
     }
 
@@ -89,7 +89,7 @@ public final class Main {
         StartRequest request = CommandLine.read(arguments, environment);
         // Not part of the switch, because a pattern switch generates a class on first use, which slows startup.
         if (request instanceof StartRequest.Serve serve) {
-            return serve(serve, arguments, new ServiceManager(environment));
+            return serve(serve, arguments, new SystemdNotifier(environment));
         }
         return switch ((StartRequest.Answered) request) {
             case StartRequest.Help _ -> {
@@ -118,8 +118,8 @@ public final class Main {
         };
     }
 
-    private int serve(StartRequest.Serve serve, List<String> arguments, ServiceManager manager) {
-        if (!startLog(serve.config().log())) {
+    private int serve(StartRequest.Serve serve, List<String> arguments, SystemdNotifier systemd) {
+        if (!startLogging(serve.config().log())) {
             return EXIT_FAILURE;
         }
         launcher.prepare(); // may log, so logging must be configured first
@@ -129,30 +129,30 @@ public final class Main {
                 serve.config(),
                 code -> System.exit(ProcessHandle.current().pid() == 1 ? EXIT_OK : code));
         Signals.install(signal -> {
-            manager.tell(ServiceManager.STOPPING);
+            systemd.send(SystemdNotifier.STOPPING);
             process.stop(signal);
         });
         if (!process.start(arguments)) {
             return EXIT_FAILURE;
         }
-        manager.tell(ServiceManager.READY);
-        ProcessLimits.look();
+        systemd.send(SystemdNotifier.READY);
+        ProcessLimits.checkLimits();
         return KEEP_RUNNING;
     }
 
     /** Logs to standard error when the logging configuration is not available. */
     private void logEarly(List<StartRequest.Notice> notices) {
         if (!notices.isEmpty()
-                && startLog(new ServerConfig.Log(LogLevel.INFO, LogFormat.JSON, List.of("stderr"), null))) {
+                && startLogging(new ServerConfig.Log(LogLevel.INFO, LogFormat.JSON, List.of("stderr"), null))) {
             notices.forEach(Main::log);
         }
     }
 
-    private boolean startLog(ServerConfig.Log config) {
+    private boolean startLogging(ServerConfig.Log config) {
         try {
             Logging.start(config);
         } catch (IOException e) {
-            tellWithout(e);
+            reportLogFailure(e);
             return false;
         }
         Logger log = LoggerFactory.getLogger(Main.class);
@@ -164,7 +164,7 @@ public final class Main {
     }
 
     /** Reports on standard error, in the usual log format, that the configured output cannot be opened. */
-    private void tellWithout(IOException failure) {
+    private void reportLogFailure(IOException failure) {
         try {
             Logging.startOnStderr(LogLevel.INFO, LogFormat.JSON);
             LoggerFactory.getLogger(Main.class)

@@ -71,7 +71,7 @@ final class ServerProcess {
 
         @Override
         public RunningServer start(ServerConfig config) throws StartFailure {
-            DevCluster.runIfRequested();
+            DevCluster.runTrainingIfRequested();
             NightjarServer server = NightjarServer.start(config, new Metrics());
             return new RunningServer(
                     server.memberId(),
@@ -99,26 +99,26 @@ final class ServerProcess {
     /** Starts the server. Logs the reason and returns false if that fails. */
     boolean start(List<String> arguments) {
         LOG.atInfo()
-                .addKeyValue("args", withProgram(CommandLine.redactSecrets(arguments)))
+                .addKeyValue("args", withProgramName(CommandLine.redactSecrets(arguments)))
                 .log("Running: ");
-        boolean initialized = tellDirectory();
+        boolean initialized = logDataDirectory();
         LOG.atInfo()
                 .addKeyValue("listen-peer-urls", texts(config.peer().listenUrls()))
                 .log("configuring peer listeners");
         LOG.atInfo()
                 .addKeyValue("listen-client-urls", texts(config.client().listenUrls()))
                 .log("configuring client listeners");
-        StartLine.write(LOG.atInfo(), config, initialized);
+        StartupConfigLog.write(LOG.atInfo(), config, initialized);
         try {
             RunningServer server = launcher.start(config);
             running.set(server);
-            var _ = server.stopped().thenAccept(this::fail);
-            tellReady(server);
+            var _ = server.stopped().thenAccept(this::onServerStopped);
+            logReady(server);
             return true;
         } catch (Exception e) {
-            closing("closing etcd server");
-            closing("closed etcd server");
-            tellFailure(e);
+            logShutdown("closing etcd server");
+            logShutdown("closed etcd server");
+            logStartFailure(e);
             return false;
         }
     }
@@ -127,16 +127,16 @@ final class ServerProcess {
      * Stops the server and exits. A signal during startup exits immediately, which is safe because the files must
      * survive a crash at any point. Further signals are ignored.
      */
-    void stop(Signals.Stop signal) {
+    void stop(Signals.StopSignal signal) {
         if (stopping.getAndSet(true)) {
             return;
         }
         LOG.atInfo().addKeyValue("signal", signal.text()).log("received signal; shutting down");
         RunningServer server = running.get();
         if (server != null) {
-            closing("closing etcd server");
+            logShutdown("closing etcd server");
             server.close().run();
-            closing("closed etcd server");
+            logShutdown("closed etcd server");
         }
         exit.accept(signal.exitCode());
     }
@@ -145,7 +145,7 @@ final class ServerProcess {
      * Exits because the server has stopped by itself; a restart recovers all acknowledged writes. Removal from the
      * cluster is a normal exit.
      */
-    private void fail(Throwable cause) {
+    private void onServerStopped(Throwable cause) {
         if (stopping.get()) {
             LOG.atWarn().addKeyValue("error", cause.toString()).log("the server failed during shutdown");
             return;
@@ -160,7 +160,7 @@ final class ServerProcess {
         exit.accept(Main.EXIT_FAILURE);
     }
 
-    private void closing(String message) {
+    private void logShutdown(String message) {
         LOG.atInfo()
                 .addKeyValue("name", config.member().name())
                 .addKeyValue("data-dir", config.member().dataDir())
@@ -169,7 +169,7 @@ final class ServerProcess {
                 .log(message);
     }
 
-    private boolean tellDirectory() {
+    private boolean logDataDirectory() {
         Path directory = config.member().dataDir();
         boolean initialized = Identity.isIn(directory);
         LOG.atInfo()
@@ -180,7 +180,7 @@ final class ServerProcess {
         return initialized;
     }
 
-    private void tellReady(RunningServer server) {
+    private void logReady(RunningServer server) {
         LOG.atInfo()
                 .addKeyValue("local-member-id", server.memberId())
                 .addKeyValue("initial-advertise-peer-urls", texts(config.peer().advertiseUrls()))
@@ -195,11 +195,11 @@ final class ServerProcess {
         for (ServerUrl url : server.peerUrls()) {
             LOG.atInfo().addKeyValue("address", url.address()).log("serving peer traffic");
         }
-        tellServing(server.httpUrls(), "http");
-        tellServing(server.clientUrls(), server.httpUrls().isEmpty() ? "grpc+http" : "grpc");
+        logServing(server.httpUrls(), "http");
+        logServing(server.clientUrls(), server.httpUrls().isEmpty() ? "grpc+http" : "grpc");
     }
 
-    private static void tellServing(List<ServerUrl> urls, String traffic) {
+    private static void logServing(List<ServerUrl> urls, String traffic) {
         for (ServerUrl url : urls) {
             LOG.info("ready to serve client requests");
             LOG.atInfo()
@@ -212,7 +212,7 @@ final class ServerProcess {
         }
     }
 
-    private void tellFailure(Exception failure) {
+    private void logStartFailure(Exception failure) {
         String message = String.valueOf(failure.getMessage());
         if (!message.contains("--initial-cluster ") && !message.contains("--initial-cluster=")) {
             var line = LOG.atError().addMarker(Logging.FATAL);
@@ -224,8 +224,8 @@ final class ServerProcess {
             return;
         }
         LOG.atWarn().addKeyValue("error", message).log("failed to start");
-        InitialCluster alone = config.cluster().initial();
-        if (alone.members().size() == 1) {
+        InitialCluster initialCluster = config.cluster().initial();
+        if (initialCluster.members().size() == 1) {
             LOG.warn("forgot to set --initial-cluster?");
         }
         if (ServerUrl.join(config.peer().advertiseUrls()).equals("http://localhost:2380")) {
@@ -233,7 +233,7 @@ final class ServerProcess {
         }
     }
 
-    private static List<String> withProgram(List<String> arguments) {
+    private static List<String> withProgramName(List<String> arguments) {
         return Stream.concat(Stream.of("nightjar"), arguments.stream()).toList();
     }
 }

@@ -18,14 +18,14 @@ final class Signals {
     private Signals() {}
 
     /** A signal that stops the server. */
-    enum Stop {
+    enum StopSignal {
         TERM("terminated", 15),
         INT("interrupt", 2);
 
         private final String text;
         private final int number;
 
-        Stop(String text, int number) {
+        StopSignal(String text, int number) {
             this.text = text;
             this.number = number;
         }
@@ -42,24 +42,26 @@ final class Signals {
     }
 
     /** Replaces the JVM's default handling, which would exit the process. */
-    static void install(Consumer<Stop> handler) {
+    static void install(Consumer<StopSignal> handler) {
         try {
             Class<?> signal = Class.forName("sun.misc.Signal");
-            Class<?> receiver = Class.forName("sun.misc.SignalHandler");
-            for (Stop stop : Stop.values()) {
-                InvocationHandler receive = (_, method, arguments) -> {
+            Class<?> handlerType = Class.forName("sun.misc.SignalHandler");
+            for (StopSignal stop : StopSignal.values()) {
+                InvocationHandler invocationHandler = (_, method, arguments) -> {
                     if (method.getDeclaringClass() == Object.class) {
                         return method.invoke(handler, arguments);
                     }
                     handler.accept(stop);
                     return null;
                 };
-                signal.getMethod("handle", signal, receiver)
+                signal.getMethod("handle", signal, handlerType)
                         .invoke(
                                 null,
                                 signal.getConstructor(String.class).newInstance(stop.name()),
                                 Proxy.newProxyInstance(
-                                        Signals.class.getClassLoader(), new Class<?>[] {receiver}, receive));
+                                        Signals.class.getClassLoader(),
+                                        new Class<?>[] {handlerType},
+                                        invocationHandler));
             }
         } catch (ReflectiveOperationException e) {
             throw new IllegalStateException("this JVM does not support signal handlers", e);

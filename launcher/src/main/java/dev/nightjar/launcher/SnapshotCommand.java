@@ -41,15 +41,15 @@ final class SnapshotCommand {
     static final String NAME = "snapshot";
 
     /** The flags that have the same meaning as for a server. */
-    private static final Set<String> OF_MEMBER =
+    private static final Set<String> MEMBER_FLAGS =
             Set.of("name", "initial-advertise-peer-urls", "initial-cluster", "initial-cluster-token");
 
-    private static final Set<String> WITH_VALUE = Stream.concat(
-                    OF_MEMBER.stream(),
+    private static final Set<String> VALUE_FLAGS = Stream.concat(
+                    MEMBER_FLAGS.stream(),
                     Stream.of("data-dir", "wal-dir", "bump-revision", "write-out", "initial-memory-map-size"))
             .collect(Collectors.toUnmodifiableSet());
 
-    private static final Set<String> SWITCHES = Set.of("skip-hash-check", "mark-compacted");
+    private static final Set<String> BOOLEAN_FLAGS = Set.of("skip-hash-check", "mark-compacted");
 
     private static final List<String> UNITS = List.of("B", "kB", "MB", "GB", "TB");
 
@@ -92,13 +92,13 @@ final class SnapshotCommand {
     /** Returns the exit code. */
     int run(List<String> arguments) {
         try {
-            CommandWords args = CommandWords.read(arguments, WITH_VALUE, SWITCHES);
-            if (args.help() || args.words().isEmpty()) {
+            CommandArguments args = CommandArguments.parse(arguments, VALUE_FLAGS, BOOLEAN_FLAGS);
+            if (args.isHelp() || args.positional().isEmpty()) {
                 out.print(USAGE);
                 return Main.EXIT_OK;
             }
             Logging.startOnStderr(LogLevel.ERROR, ServerConfig.LogFormat.CONSOLE);
-            String command = args.words().getFirst();
+            String command = args.positional().getFirst();
             switch (command) {
                 case "status" -> status(args);
                 case "restore" -> restore(args);
@@ -119,50 +119,50 @@ final class SnapshotCommand {
         }
     }
 
-    private void status(CommandWords args) throws IOException, ConfigException {
+    private void status(CommandArguments args) throws IOException, ConfigException {
         String format = args.outputFormat("simple", "json", "table");
-        try (Arena memory = Arena.ofConfined()) {
-            MemorySegment file = map(snapshotFile(args), memory);
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment file = map(snapshotFile(args), arena);
             MemorySegment database = SnapshotFile.hasChecksum(file.byteSize()) ? SnapshotFile.checked(file) : file;
             out.print(formatStatus(SnapshotFigures.read(Database.open(database)), format));
         }
     }
 
-    private void restore(CommandWords args) throws IOException, ConfigException, UnusableFilesException {
+    private void restore(CommandArguments args) throws IOException, ConfigException, UnusableFilesException {
         MemberInitializer member = member(args);
-        long raiseBy = revisionBump(args);
-        try (Arena memory = Arena.ofConfined()) {
-            MemorySegment file = map(snapshotFile(args), memory);
-            MemorySegment database = args.has("skip-hash-check") ? file : SnapshotFile.checked(file);
+        long bump = revisionBump(args);
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment file = map(snapshotFile(args), arena);
+            MemorySegment database = args.isSet("skip-hash-check") ? file : SnapshotFile.checked(file);
             MemberInitializer.Restored restored =
-                    member.restore(StoreRestore.from(Database.open(database), Version.ETCD), raiseBy);
+                    member.restore(StoreRestore.from(Database.open(database), Version.ETCD), bump);
             out.println("restored " + restored.keys() + " keys at revision " + restored.revision() + " into "
                     + dataDirectory(args));
         }
     }
 
-    private static MemorySegment map(Path path, Arena memory) throws IOException {
+    private static MemorySegment map(Path path, Arena arena) throws IOException {
         if (Files.isDirectory(path)) {
             throw new IOException(path + " is a directory");
         }
         try (FileChannel file = FileChannel.open(path, StandardOpenOption.READ)) {
-            return file.map(FileChannel.MapMode.READ_ONLY, 0, file.size(), memory);
+            return file.map(FileChannel.MapMode.READ_ONLY, 0, file.size(), arena);
         }
     }
 
-    private static Path snapshotFile(CommandWords args) throws ConfigException {
-        List<String> words = args.words();
+    private static Path snapshotFile(CommandArguments args) throws ConfigException {
+        List<String> words = args.positional();
         if (words.size() != 2) {
             throw new ConfigException(words.getFirst() + " requires exactly one file, got " + (words.size() - 1));
         }
         return Path.of(words.getLast());
     }
 
-    private static Path dataDirectory(CommandWords args) {
+    private static Path dataDirectory(CommandArguments args) {
         return Path.of(args.value("data-dir", args.value("name", "default") + ".etcd"));
     }
 
-    private static long revisionBump(CommandWords args) throws ConfigException {
+    private static long revisionBump(CommandArguments args) throws ConfigException {
         String text = args.value("bump-revision", "0");
         long bump;
         try {
@@ -173,23 +173,26 @@ final class SnapshotCommand {
         if (bump < 0) {
             throw new ConfigException("--bump-revision must be a non-negative number, got \"" + text + "\"");
         }
-        if ((bump > 0) != args.has("mark-compacted")) {
+        if ((bump > 0) != args.isSet("mark-compacted")) {
             throw new ConfigException("--bump-revision and --mark-compacted must be used together");
         }
         return bump;
     }
 
-    private static MemberInitializer member(CommandWords args) throws ConfigException {
-        Map<String, String> asked = new HashMap<>(args.flags());
-        asked.keySet().retainAll(OF_MEMBER);
-        ServerConfig config = ServerConfig.of(asked);
+    private static MemberInitializer member(CommandArguments args) throws ConfigException {
+        Map<String, String> flags = new HashMap<>(args.flags());
+        flags.keySet().retainAll(MEMBER_FLAGS);
+        ServerConfig config = ServerConfig.of(flags);
         InitialCluster cluster = config.cluster().initial();
         String name = config.member().name();
         cluster.checkMember(name, config.peer().advertiseUrls(), InitialCluster.HostResolver.SYSTEM);
         Bootstrap bootstrap = Bootstrap.forNewCluster(cluster, name);
-        String log = args.value("wal-dir", "");
+        String walDir = args.value("wal-dir", "");
         return new MemberInitializer(
-                dataDirectory(args), log.isEmpty() ? null : Path.of(log), bootstrap.identity(), bootstrap.members());
+                dataDirectory(args),
+                walDir.isEmpty() ? null : Path.of(walDir),
+                bootstrap.identity(),
+                bootstrap.members());
     }
 
     /** Formats the status as {@code etcdutl snapshot status} does. */
@@ -202,25 +205,25 @@ final class SnapshotCommand {
                 new Column("HASH", Long.toHexString(stats.hash())),
                 new Column("REVISION", Long.toString(stats.revision())),
                 new Column("TOTAL KEYS", Long.toString(stats.keys())),
-                new Column("TOTAL SIZE", size(stats.sizeBytes())),
+                new Column("TOTAL SIZE", formatSize(stats.sizeBytes())),
                 new Column("VERSION", stats.version()));
         return format.equals("table")
-                ? table(columns)
+                ? formatTable(columns)
                 : String.join(", ", columns.stream().map(Column::value).toList()) + "\n";
     }
 
-    private static String table(List<Column> columns) {
+    private static String formatTable(List<Column> columns) {
         List<String> lines =
                 columns.stream().map(column -> "─".repeat(column.width() + 2)).toList();
         return "┌" + String.join("┬", lines) + "┐\n"
-                + "│ " + String.join(" │ ", columns.stream().map(Column::head).toList()) + " │\n"
+                + "│ " + String.join(" │ ", columns.stream().map(Column::header).toList()) + " │\n"
                 + "├" + String.join("┼", lines) + "┤\n"
                 + "│ " + String.join(" │ ", columns.stream().map(Column::cell).toList()) + " │\n"
                 + "└" + String.join("┴", lines) + "┘\n";
     }
 
     /** Formats a size in SI units with at least two significant digits, as etcd does: {@code 20 kB}, {@code 1.3 MB}. */
-    private static String size(long bytes) {
+    private static String formatSize(long bytes) {
         double value = bytes;
         int unit = 0;
         while (value >= 1000 && unit < UNITS.size() - 1) {
@@ -238,9 +241,9 @@ final class SnapshotCommand {
             return Math.max(title.length(), value.length());
         }
 
-        private String head() {
-            int room = width() - title.length();
-            return " ".repeat(room / 2) + title + " ".repeat(room - room / 2);
+        private String header() {
+            int padding = width() - title.length();
+            return " ".repeat(padding / 2) + title + " ".repeat(padding - padding / 2);
         }
 
         private String cell() {

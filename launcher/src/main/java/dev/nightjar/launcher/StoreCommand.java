@@ -59,13 +59,14 @@ final class StoreCommand {
     /** Returns the exit code. */
     int run(List<String> arguments, Map<String, String> environment) {
         try {
-            CommandWords line = CommandWords.read(arguments, Set.of("data-dir", "wal-dir", "write-out"), Set.of());
-            if (line.help()) {
+            CommandArguments args =
+                    CommandArguments.parse(arguments, Set.of("data-dir", "wal-dir", "write-out"), Set.of());
+            if (args.isHelp()) {
                 out.print(USAGE);
                 return Main.EXIT_OK;
             }
             Logging.startOnStderr(LogLevel.ERROR, ServerConfig.LogFormat.CONSOLE);
-            return run(line, directory(line, environment));
+            return run(args, directory(args, environment));
         } catch (ConfigException e) {
             err.println("nightjar store: " + e.getMessage());
             err.print(USAGE);
@@ -76,43 +77,44 @@ final class StoreCommand {
         }
     }
 
-    private int run(CommandWords line, Path data) throws ConfigException, IOException, UnusableFilesException {
-        if (line.words().size() != 1) {
-            throw new ConfigException(line.words().isEmpty() ? "missing command" : "too many arguments");
+    private int run(CommandArguments args, Path dataDir) throws ConfigException, IOException, UnusableFilesException {
+        if (args.positional().size() != 1) {
+            throw new ConfigException(args.positional().isEmpty() ? "missing command" : "too many arguments");
         }
-        boolean json = line.outputFormat("simple", "json").equals("json");
-        String walDir = line.value("wal-dir", "");
+        boolean json = args.outputFormat("simple", "json").equals("json");
+        String walDir = args.value("wal-dir", "");
         Path wal = walDir.isEmpty() ? null : Path.of(walDir);
-        return switch (line.words().getFirst()) {
+        return switch (args.positional().getFirst()) {
             case "verify" -> {
                 if (json) {
                     throw new ConfigException("verify does not support JSON output");
                 }
-                yield verify(data, wal);
+                yield verify(dataDir, wal);
             }
-            case "stat" -> stat(data, wal, json);
+            case "stat" -> stat(dataDir, wal, json);
             default ->
-                throw new ConfigException("unknown command \"" + line.words().getFirst() + "\"");
+                throw new ConfigException(
+                        "unknown command \"" + args.positional().getFirst() + "\"");
         };
     }
 
-    private static Path directory(CommandWords line, Map<String, String> environment) {
-        String otherwise = Stream.of("NIGHTJAR_DATA_DIR", "ETCD_DATA_DIR")
+    private static Path directory(CommandArguments args, Map<String, String> environment) {
+        String defaultDirectory = Stream.of("NIGHTJAR_DATA_DIR", "ETCD_DATA_DIR")
                 .map(name -> environment.getOrDefault(name, ""))
                 .filter(value -> !value.isEmpty())
                 .findFirst()
                 .orElse("default.etcd");
-        return Path.of(line.value("data-dir", otherwise));
+        return Path.of(args.value("data-dir", defaultDirectory));
     }
 
-    private int verify(Path data, @Nullable Path wal) throws IOException, UnusableFilesException {
-        try (StoppedMember member = StoppedMember.open(data, wal)) {
-            return new StoreVerification(member, out).run() ? Main.EXIT_OK : Main.EXIT_FAILURE;
+    private int verify(Path dataDir, @Nullable Path wal) throws IOException, UnusableFilesException {
+        try (StoppedMember member = StoppedMember.open(dataDir, wal)) {
+            return new StoreVerifier(member, out).run() ? Main.EXIT_OK : Main.EXIT_FAILURE;
         }
     }
 
-    private int stat(Path data, @Nullable Path wal, boolean json) throws IOException, UnusableFilesException {
-        try (StoppedMember member = StoppedMember.open(data, wal)) {
+    private int stat(Path dataDir, @Nullable Path wal, boolean json) throws IOException, UnusableFilesException {
+        try (StoppedMember member = StoppedMember.open(dataDir, wal)) {
             List<Stat> stats = collectStats(member, StoreFigures.read(FileSystem.real(), member.store()));
             out.print(json ? formatJson(stats) : formatText(stats));
             return Main.EXIT_OK;
@@ -131,24 +133,24 @@ final class StoreCommand {
         }
     }
 
-    private static List<Stat> collectStats(StoppedMember member, StoreFigures figures) throws IOException {
-        boolean hasIndexSnapshot = figures.imageRevision() >= 0;
-        long revision = figures.last().revision();
-        long compactedRevision = figures.last().compactedRevision();
+    private static List<Stat> collectStats(StoppedMember member, StoreFigures storeStats) throws IOException {
+        boolean hasIndexSnapshot = storeStats.imageRevision() >= 0;
+        long revision = storeStats.last().revision();
+        long compactedRevision = storeStats.last().compactedRevision();
         return List.of(
-                Stat.of("keys", "keys", figures.keys()),
+                Stat.of("keys", "keys", storeStats.keys()),
                 Stat.of("revision", "revision", revision),
                 Stat.of("compacted revision", "compactedRevision", compactedRevision, compactedRevision >= 0),
-                Stat.of("applied index", "appliedIndex", figures.last().appliedIndex()),
-                Stat.of("applied term", "appliedTerm", figures.last().appliedTerm()),
-                Stat.of("segments", "segments", figures.segments()),
-                Stat.of("bytes", "bytes", figures.bytes()),
-                Stat.of("bytes in use", "bytesInUse", figures.bytesInUse()),
-                liveShare(figures),
-                Stat.of("rows", "rows", figures.rows()),
-                Stat.of("image revision", "imageRevision", figures.imageRevision(), hasIndexSnapshot),
-                Stat.of("image age", "imageAge", revision - figures.imageRevision(), hasIndexSnapshot),
-                Stat.of("image bytes", "imageBytes", figures.imageBytes(), hasIndexSnapshot),
+                Stat.of("applied index", "appliedIndex", storeStats.last().appliedIndex()),
+                Stat.of("applied term", "appliedTerm", storeStats.last().appliedTerm()),
+                Stat.of("segments", "segments", storeStats.segments()),
+                Stat.of("bytes", "bytes", storeStats.bytes()),
+                Stat.of("bytes in use", "bytesInUse", storeStats.bytesInUse()),
+                liveShare(storeStats),
+                Stat.of("rows", "rows", storeStats.rows()),
+                Stat.of("image revision", "imageRevision", storeStats.imageRevision(), hasIndexSnapshot),
+                Stat.of("image age", "imageAge", revision - storeStats.imageRevision(), hasIndexSnapshot),
+                Stat.of("image bytes", "imageBytes", storeStats.imageBytes(), hasIndexSnapshot),
                 Stat.of("log bytes", "logBytes", member.walBytes()),
                 Stat.of(
                         "snapshots",
@@ -156,11 +158,11 @@ final class StoreCommand {
                         RaftFiles.listSnapshots(member.snapshots()).size()));
     }
 
-    private static Stat liveShare(StoreFigures figures) {
-        if (figures.bytes() == 0) {
+    private static Stat liveShare(StoreFigures storeStats) {
+        if (storeStats.bytes() == 0) {
             return Stat.of("live share", "liveShare", 0, false);
         }
-        double share = (double) figures.bytesInUse() / figures.bytes();
+        double share = (double) storeStats.bytesInUse() / storeStats.bytes();
         return new Stat(
                 "live share",
                 "liveShare",

@@ -78,7 +78,7 @@ class ArchiveScriptsTest {
     void script_execs_the_jvm() throws Exception {
         Process process = start(home.resolve("bin/nightjarctl"));
 
-        assertThat(said(process)).startsWith("process " + process.pid());
+        assertThat(output(process)).startsWith("process " + process.pid());
     }
 
     @Test
@@ -119,7 +119,7 @@ class ArchiveScriptsTest {
     }
 
     private List<String> run(Path program, String... arguments) throws Exception {
-        return said(start(program, arguments));
+        return output(start(program, arguments));
     }
 
     private Process start(Path program, String... arguments) throws IOException {
@@ -135,7 +135,7 @@ class ArchiveScriptsTest {
     }
 
     /** Waits for a successful exit and returns the output lines. */
-    private static List<String> said(Process process) throws Exception {
+    private static List<String> output(Process process) throws Exception {
         List<String> lines = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8)
                 .lines()
                 .toList();

@@ -91,8 +91,9 @@ class MainTest {
         assertThat(process.exitValue()).isEqualTo(143);
         assertThat(lines).allMatch(line -> line.matches(JSON_LINE));
         assertThat(String.join("\n", lines))
-                .containsPattern("launcher/IdleServer\\.java:[1-9]\\d*\",\"msg\":\"a line through java.util.logging")
-                .containsPattern("launcher/IdleServer\\.java:[1-9]\\d*\",\"msg\":\"a printed line")
+                .containsPattern(
+                        "launcher/StubServerMain\\.java:[1-9]\\d*\",\"msg\":\"a line through java.util.logging")
+                .containsPattern("launcher/StubServerMain\\.java:[1-9]\\d*\",\"msg\":\"a printed line")
                 .contains("\"msg\":\"ready to serve client requests\"")
                 .contains("\"msg\":\"received signal; shutting down\",\"signal\":\"terminated\"")
                 .contains("\"msg\":\"closed etcd server\"");
@@ -101,11 +102,11 @@ class MainTest {
     @Test
     void invalid_configuration_exits_with_1() throws Exception {
         Process process = start(List.of("--heartbeat-interval=0"));
-        String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
 
         assertThat(process.waitFor(60, TimeUnit.SECONDS)).isTrue();
         assertThat(process.exitValue()).isEqualTo(1);
-        assertThat(said.lines())
+        assertThat(output.lines())
                 .singleElement()
                 .asString()
                 .matches(JSON_LINE)
@@ -117,11 +118,11 @@ class MainTest {
     @Test
     void unwritable_log_output_exits_with_1() throws Exception {
         Process process = start(List.of("--log-outputs=" + directory.resolve("no/such/file")));
-        String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
 
         assertThat(process.waitFor(60, TimeUnit.SECONDS)).isTrue();
         assertThat(process.exitValue()).isEqualTo(1);
-        assertThat(said).contains("\"msg\":\"failed to verify flags\",\"error\":\"open sink ");
+        assertThat(output).contains("\"msg\":\"failed to verify flags\",\"error\":\"open sink ");
     }
 
     @Test
@@ -133,11 +134,11 @@ class MainTest {
         assertThat(file).doesNotExist(); // configuration errors go to stderr
 
         process = start(List.of("--data-dir=" + directory, "--initial-cluster=b=http://h:1", "--log-outputs=" + file));
-        String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
 
         assertThat(process.waitFor(60, TimeUnit.SECONDS)).isTrue();
         assertThat(process.exitValue()).isEqualTo(1);
-        assertThat(said).isEmpty();
+        assertThat(output).isEmpty();
         assertThat(Files.readString(file)).contains("\"level\":\"fatal\"", "couldn't find local name");
     }
 
@@ -151,7 +152,7 @@ class MainTest {
         return main.run(List.of(arguments), Map.of());
     }
 
-    /** Starts {@link IdleServer} in a new JVM, with stderr merged into stdout. */
+    /** Starts {@link StubServerMain} in a new JVM, with stderr merged into stdout. */
     private static Process start(List<String> arguments) throws IOException {
         List<String> command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -160,7 +161,7 @@ class MainTest {
                 "-XX:TieredStopAtLevel=1",
                 "-cp",
                 System.getProperty("java.class.path"),
-                IdleServer.class.getName()));
+                StubServerMain.class.getName()));
         command.addAll(arguments);
         ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
         builder.redirectInput(new File("/dev/null"));

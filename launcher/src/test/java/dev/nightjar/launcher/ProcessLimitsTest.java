@@ -12,18 +12,18 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 class ProcessLimitsTest {
     @RegisterExtension
-    final LogLines lines = LogLines.of(ProcessLimits.class);
+    final LogCapture lines = LogCapture.of(ProcessLimits.class);
 
     @Test
     void sufficient_limits_log_nothing() {
-        ProcessLimits.lookAt(1024, 128 << 20);
+        ProcessLimits.checkLimits(1024, 128 << 20);
 
         assertThat(lines.messages()).isEmpty();
     }
 
     @Test
     void low_limits_are_logged() {
-        ProcessLimits.lookAt(1023, (128 << 20) - 1);
+        ProcessLimits.checkLimits(1023, (128 << 20) - 1);
 
         assertThat(lines.messages()).containsExactly("file descriptor limit is low", "maximum heap size is low");
     }
@@ -32,7 +32,7 @@ class ProcessLimitsTest {
     void high_descriptor_usage_is_logged_once_per_crossing() {
         ProcessLimits limits = new ProcessLimits();
         for (int used : List.of(799, 800, 900, 799, 850)) {
-            limits.watch(used, 1000);
+            limits.checkDescriptorUsage(used, 1000);
         }
 
         assertThat(lines.messages())

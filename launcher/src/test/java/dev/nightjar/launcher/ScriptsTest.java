@@ -46,7 +46,7 @@ class ScriptsTest {
         environment.put("JAVA_HOME", jdk("home", "25.0.3").toString());
         jdk("jvms/other", "25.0.9");
 
-        assertThat(found()).isEqualTo(directory.resolve("home").toString());
+        assertThat(findJdk()).isEqualTo(directory.resolve("home").toString());
     }
 
     @Test
@@ -55,7 +55,7 @@ class ScriptsTest {
         jdk("jvms/java-21", "21.0.1");
         jdk("jvms/java-25", "25");
 
-        assertThat(found()).isEqualTo(directory.resolve("jvms/java-25").toString());
+        assertThat(findJdk()).isEqualTo(directory.resolve("jvms/java-25").toString());
     }
 
     @Test
@@ -65,7 +65,7 @@ class ScriptsTest {
         Files.createSymbolicLink(bin.resolve("java"), home.resolve("bin/java"));
         environment.put("PATH", bin + ":" + environment.get("PATH"));
 
-        assertThat(found()).isEqualTo(home.toString());
+        assertThat(findJdk()).isEqualTo(home.toString());
     }
 
     @Test
@@ -75,28 +75,28 @@ class ScriptsTest {
         jdk("jvms/jdk-26", "26");
         jdk("jvms/jdk-250", "250.1");
 
-        assertThat(found()).isEqualTo(directory.resolve("jvms/jdk-25.0.3").toString());
+        assertThat(findJdk()).isEqualTo(directory.resolve("jvms/jdk-25.0.3").toString());
     }
 
     @Test
     void jre_without_a_compiler_is_skipped() throws Exception {
         Files.delete(jdk("jvms/jre-25", "25.0.3").resolve("bin/javac"));
 
-        assertThat(found()).isEqualTo("none");
+        assertThat(findJdk()).isEqualTo("none");
     }
 
     @Test
     void directory_name_can_contain_spaces() throws Exception {
         jdk("jvms/my jdk 25", "25.0.3");
 
-        assertThat(found()).isEqualTo(directory.resolve("jvms/my jdk 25").toString());
+        assertThat(findJdk()).isEqualTo(directory.resolve("jvms/my jdk 25").toString());
     }
 
     @Test
     void macos_layout_is_supported() throws Exception {
         jdk("jvms/temurin-25.jdk/Contents/Home", "25.0.3");
 
-        assertThat(found())
+        assertThat(findJdk())
                 .isEqualTo(
                         directory.resolve("jvms/temurin-25.jdk/Contents/Home").toString());
     }
@@ -146,10 +146,10 @@ class ScriptsTest {
         Path etcd = Files.createSymbolicLink(directory.resolve("etcd"), home.resolve("nightjar"));
 
         // Equal process IDs show that the script used exec.
-        String say = "echo $$; exec " + etcd;
-        assertThat(run(List.of("sh", "-c", say + " --name=a --data-dir b")))
+        String command = "echo $$; exec " + etcd;
+        assertThat(run(List.of("sh", "-c", command + " --name=a --data-dir b")))
                 .matches("(\\d+)\n\\1 none ,--name=a,--data-dir,b\n");
-        assertThat(run(List.of("sh", "-c", say))).matches("(\\d+)\n\\1 none \n");
+        assertThat(run(List.of("sh", "-c", command))).matches("(\\d+)\n\\1 none \n");
     }
 
     @Test
@@ -172,7 +172,7 @@ class ScriptsTest {
     }
 
     /** Runs {@code find_jdk} on the test's directories only. */
-    private String found() throws Exception {
+    private String findJdk() throws Exception {
         String script =
                 "set -euo pipefail; . config/find-jdk; if find_jdk \"$1\"; then echo \"$jdk\"; else echo none; fi";
         return run(List.of(
@@ -188,9 +188,9 @@ class ScriptsTest {
         builder.environment().clear();
         builder.environment().putAll(environment);
         Process process = builder.start();
-        String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         assertThat(process.waitFor(60, TimeUnit.SECONDS)).isTrue();
-        assertThat(process.exitValue()).as(said).isZero();
-        return said;
+        assertThat(process.exitValue()).as(output).isZero();
+        return output;
     }
 }

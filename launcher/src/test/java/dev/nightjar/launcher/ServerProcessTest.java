@@ -28,12 +28,12 @@ import org.junit.jupiter.api.io.TempDir;
 
 class ServerProcessTest {
     @RegisterExtension
-    final LogLines lines = LogLines.of(ServerProcess.class);
+    final LogCapture lines = LogCapture.of(ServerProcess.class);
 
     @TempDir
     Path directory;
 
-    private final List<String> story = new ArrayList<>();
+    private final List<String> events = new ArrayList<>();
     private final CompletableFuture<Throwable> failure = new CompletableFuture<>();
 
     @Test
@@ -101,10 +101,10 @@ class ServerProcessTest {
         ServerProcess process = process(Map.of(), this::serve);
         process.start(List.of());
 
-        process.stop(Signals.Stop.TERM);
-        process.stop(Signals.Stop.INT);
+        process.stop(Signals.StopSignal.TERM);
+        process.stop(Signals.StopSignal.INT);
 
-        assertThat(story).containsExactly("started", "closed", "exit 143");
+        assertThat(events).containsExactly("started", "closed", "exit 143");
         assertThat(lines.messages())
                 .endsWith("received signal; shutting down", "closing etcd server", "closed etcd server");
         assertThat(fields("received signal; shutting down")).containsEntry("signal", "terminated");
@@ -116,7 +116,7 @@ class ServerProcessTest {
 
         failure.complete(new IOException("no space left on device"));
 
-        assertThat(story).containsExactly("started", "exit 1");
+        assertThat(events).containsExactly("started", "exit 1");
         assertThat(lines.messages()).endsWith("the server failed");
     }
 
@@ -126,7 +126,7 @@ class ServerProcessTest {
 
         failure.complete(new MemberRemovedException());
 
-        assertThat(story).containsExactly("started", "exit 0");
+        assertThat(events).containsExactly("started", "exit 0");
         assertThat(lines.messages()).endsWith("server error", "data-dir used by this member must be removed");
         assertThat(fields("server error"))
                 .containsEntry("error", "the member has been permanently removed from the cluster");
@@ -137,9 +137,9 @@ class ServerProcessTest {
         ServerProcess process = process(Map.of(), this::serve);
         process.start(List.of());
 
-        process.stop(Signals.Stop.INT);
+        process.stop(Signals.StopSignal.INT);
 
-        assertThat(story).contains("exit 130");
+        assertThat(events).contains("exit 130");
         assertThat(fields("received signal; shutting down")).containsEntry("signal", "interrupt");
     }
 
@@ -147,14 +147,14 @@ class ServerProcessTest {
     void stop_during_startup_exits_immediately() throws ConfigException {
         List<ServerProcess> self = new ArrayList<>();
         ServerProcess process = process(Map.of(), _ -> {
-            self.getFirst().stop(Signals.Stop.TERM);
+            self.getFirst().stop(Signals.StopSignal.TERM);
             return stubServer();
         });
         self.add(process);
 
         process.start(List.of());
 
-        assertThat(story).containsExactly("exit 143");
+        assertThat(events).containsExactly("exit 143");
     }
 
     @Test
@@ -205,14 +205,14 @@ class ServerProcessTest {
     }
 
     private ServerProcess.RunningServer serve(ServerConfig config) {
-        story.add("started");
+        events.add("started");
         return stubServer();
     }
 
     private ServerProcess process(Map<String, String> flags, ServerProcess.Launcher launcher) throws ConfigException {
         Map<String, String> all = new HashMap<>(flags);
         all.put("data-dir", directory.toString());
-        return new ServerProcess(launcher, ServerConfig.of(all), code -> story.add("exit " + code));
+        return new ServerProcess(launcher, ServerConfig.of(all), code -> events.add("exit " + code));
     }
 
     private Map<String, Object> fields(String message) {
@@ -231,6 +231,6 @@ class ServerProcessTest {
                 List.of(),
                 List.of(new ServerUrl(ServerUrl.Scheme.HTTP, "127.0.0.1", 4712, "")),
                 failure,
-                () -> story.add("closed"));
+                () -> events.add("closed"));
     }
 }

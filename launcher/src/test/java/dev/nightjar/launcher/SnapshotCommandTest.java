@@ -39,7 +39,7 @@ class SnapshotCommandTest {
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
     private final ByteArrayOutputStream err = new ByteArrayOutputStream();
     private Path file;
-    private byte[] whole;
+    private byte[] snapshotBytes;
 
     @BeforeEach
     void writeSnapshot() throws IOException {
@@ -66,28 +66,29 @@ class SnapshotCommandTest {
                 backup.image().read(bytes.limit(bytes.capacity() - 32));
                 MessageDigest digest = SnapshotFile.digest();
                 digest.update(bytes.array(), 0, bytes.position());
-                whole = bytes.limit(bytes.capacity()).put(digest.digest()).array();
+                snapshotBytes =
+                        bytes.limit(bytes.capacity()).put(digest.digest()).array();
             }
         }
-        file = Files.write(directory.resolve("snapshot.db"), whole);
+        file = Files.write(directory.resolve("snapshot.db"), snapshotBytes);
     }
 
-    private int run(String... words) {
+    private int run(String... args) {
         out.reset();
         err.reset();
         PrintStream output = new PrintStream(out, true, StandardCharsets.UTF_8);
         PrintStream errors = new PrintStream(err, true, StandardCharsets.UTF_8);
-        return new Main(new ServerProcess.NightjarLauncher(), output, errors).run(List.of(words), Map.of());
+        return new Main(new ServerProcess.NightjarLauncher(), output, errors).run(List.of(args), Map.of());
     }
 
     private String errors() {
         return err.toString(StandardCharsets.UTF_8);
     }
 
-    private int restore(String... more) {
-        String[] words = {"snapshot", "restore", file.toString(), "--data-dir=" + directory.resolve("data")};
-        String[] all = Arrays.copyOf(words, words.length + more.length);
-        System.arraycopy(more, 0, all, words.length, more.length);
+    private int restore(String... extraArgs) {
+        String[] args = {"snapshot", "restore", file.toString(), "--data-dir=" + directory.resolve("data")};
+        String[] all = Arrays.copyOf(args, args.length + extraArgs.length);
+        System.arraycopy(extraArgs, 0, all, args.length, extraArgs.length);
         return run(all);
     }
 
@@ -139,7 +140,7 @@ class SnapshotCommandTest {
         assertThat(directory.resolve("data")).isEmptyDirectory();
     }
 
-    private void requireRefused(byte[] content, String reason) throws IOException {
+    private void assertRejected(byte[] content, String reason) throws IOException {
         var _ = Files.write(file, content);
         assertThat(restore()).isEqualTo(1);
         assertThat(errors()).startsWith("nightjar snapshot: ").contains(reason).hasLineCount(1);
@@ -151,12 +152,12 @@ class SnapshotCommandTest {
 
     @Test
     void corrupt_snapshot_is_rejected_and_leaves_no_files() throws IOException {
-        byte[] changed = whole.clone();
+        byte[] changed = snapshotBytes.clone();
         changed[20_000] ^= 1;
-        requireRefused(changed, "the file is damaged: its checksum does not match");
-        requireRefused(Arrays.copyOf(whole, 20_001), "the file has no checksum at its end");
-        requireRefused(new byte[0], "the file has no checksum at its end");
-        requireRefused(Arrays.copyOf(whole, 512 * 20 + 32), "the file is damaged: its checksum does not match");
+        assertRejected(changed, "the file is damaged: its checksum does not match");
+        assertRejected(Arrays.copyOf(snapshotBytes, 20_001), "the file has no checksum at its end");
+        assertRejected(new byte[0], "the file has no checksum at its end");
+        assertRejected(Arrays.copyOf(snapshotBytes, 512 * 20 + 32), "the file is damaged: its checksum does not match");
     }
 
     @Test
@@ -167,7 +168,7 @@ class SnapshotCommandTest {
 
     @Test
     void corruption_is_detected_without_a_checksum() throws IOException {
-        byte[] database = Arrays.copyOf(whole, whole.length - 32);
+        byte[] database = Arrays.copyOf(snapshotBytes, snapshotBytes.length - 32);
         var _ = Files.write(file, database);
         for (int page = 2; page < database.length / 4096; page++) {
             byte[] changed = database.clone();

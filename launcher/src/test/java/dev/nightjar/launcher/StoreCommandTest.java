@@ -42,13 +42,13 @@ class StoreCommandTest {
     Path directory;
 
     @BeforeEach
-    void chooseData() {
+    void setDataDirectory() {
         data = directory.resolve("data");
     }
 
     /** The command raises the root log level, which would affect other tests. */
     @AfterEach
-    void giveBackTheLog() {
+    void restoreLogLevel() {
         ((Logger) LoggerFactory.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME)).setLevel(Level.DEBUG);
     }
 
@@ -64,15 +64,15 @@ class StoreCommandTest {
                 "listen-peer-urls", "http://127.0.0.1:0")));
     }
 
-    private static void removeAll(Path top) throws IOException {
-        try (Stream<Path> inside = Files.walk(top)) {
-            for (Path path : inside.sorted(Comparator.reverseOrder()).toList()) {
+    private static void deleteRecursively(Path root) throws IOException {
+        try (Stream<Path> paths = Files.walk(root)) {
+            for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(path);
             }
         }
     }
 
-    private static void copyAll(Path from, Path to) throws IOException {
+    private static void copyDirectory(Path from, Path to) throws IOException {
         Files.createDirectory(to);
         try (Stream<Path> files = Files.list(from)) {
             for (Path file : files.toList()) {
@@ -116,9 +116,9 @@ class StoreCommandTest {
                 "store stat -w table | unknown output format \"table\"",
                 "store verify -w json | verify does not support JSON output"
             })
-    void malformed_command_line_prints_usage_and_exits_with_2(String line, String words) {
+    void malformed_command_line_prints_usage_and_exits_with_2(String line, String message) {
         assertThat(run(Map.of(), line.split(" "))).isEqualTo(2);
-        assertThat(text(err)).startsWith("nightjar store: " + words).contains("Usage:");
+        assertThat(text(err)).startsWith("nightjar store: " + message).contains("Usage:");
         assertThat(text(out)).isEmpty();
     }
 
@@ -192,7 +192,7 @@ class StoreCommandTest {
     @Test
     void missing_raft_log_is_reported_as_damage() throws Exception {
         start().close();
-        removeAll(data.resolve("wal"));
+        deleteRecursively(data.resolve("wal"));
 
         assertThat(run(Map.of(), "store", "verify", "--data-dir=" + data)).isEqualTo(1);
 
@@ -206,10 +206,10 @@ class StoreCommandTest {
         start().close();
         Path wal = data.resolve("wal");
         Path older = directory.resolve("older");
-        copyAll(wal, older);
+        copyDirectory(wal, older);
         start().close();
-        removeAll(wal);
-        copyAll(older, wal);
+        deleteRecursively(wal);
+        copyDirectory(older, wal);
 
         assertThat(run(Map.of(), "store", "verify", "--data-dir=" + data)).isEqualTo(1);
 

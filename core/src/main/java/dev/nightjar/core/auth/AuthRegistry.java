@@ -52,28 +52,28 @@ public final class AuthRegistry {
             Comparator.comparing(Permission::getKey, ByteString.unsignedLexicographicalComparator());
 
     private final MvccStore store;
-    private final LoginObserver logins;
+    private final LoginObserver listener;
     private NameTable<AuthUser> users = NameTable.empty();
     private NameTable<Role> roles = NameTable.empty();
 
     /** Tokens issued before this auth revision are revoked for all users. */
     private long minTokenRevision;
 
-    private volatile AuthView view = AuthView.FRESH;
+    private volatile AuthView view = AuthView.INITIAL;
 
-    /** Loads the auth state from the store; {@code logins} is notified of new and invalidated tokens. */
-    public AuthRegistry(MvccStore store, LoginObserver logins) {
+    /** Loads the auth state from the store; {@code listener} is notified of new and invalidated tokens. */
+    public AuthRegistry(MvccStore store, LoginObserver listener) {
         this.store = store;
-        this.logins = logins;
+        this.listener = listener;
         load();
     }
 
     /** Reloads the auth state after the store was replaced by a Raft snapshot. */
     public void reload() {
-        long before = view.revision();
+        long previousRevision = view.revision();
         load();
-        if (view.revision() != before) {
-            logins.allLoggedOut(); // users may have been deleted or have new passwords
+        if (view.revision() != previousRevision) {
+            listener.onAllInvalidated(); // users may have been deleted or have new passwords
         }
     }
 
@@ -83,11 +83,11 @@ public final class AuthRegistry {
     }
 
     /** Imports the auth state of a backup into an empty store. */
-    public void restore(AuthContent content) {
-        content.users().forEach(this::putUser);
-        content.roles().forEach(this::putRole);
-        minTokenRevision = content.revision(); // a backup does not record revocations
-        publish(content.enabled(), content.revision());
+    public void restore(AuthContent snapshot) {
+        snapshot.users().forEach(this::putUser);
+        snapshot.roles().forEach(this::putRole);
+        minTokenRevision = snapshot.revision(); // a backup does not record revocations
+        publish(snapshot.enabled(), snapshot.revision());
     }
 
     /** Enables authentication, if it is disabled. */
@@ -113,7 +113,7 @@ public final class AuthRegistry {
         if (view.enabled()) {
             minTokenRevision = view.revision() + 1;
             publish(false, view.revision() + 1);
-            logins.allLoggedOut();
+            listener.onAllInvalidated();
             LOG.info("disabled authentication");
         }
     }
@@ -122,7 +122,7 @@ public final class AuthRegistry {
     public @Nullable ApiError logIn(String user, String token) {
         ApiError error = view.checkLogin(user);
         if (error == null) {
-            logins.loggedIn(user, token);
+            listener.onLogin(user, token);
         }
         return error;
     }
@@ -153,7 +153,7 @@ public final class AuthRegistry {
         store.removeRow(RowTypes.MIN_TOKEN_REVISION, name.getBytes(UTF_8));
         users = users.without(name);
         publish();
-        logins.loggedOut(name);
+        listener.onUserInvalidated(name);
         LOG.atInfo().addKeyValue("user-name", name).log("deleted a user");
         return null;
     }
@@ -166,12 +166,12 @@ public final class AuthRegistry {
         }
         ApiError error = setPassword(user.stored(), request.getHashedPassword(), "changed a password of a user");
         if (error == null) {
-            logins.loggedOut(request.getName());
+            listener.onUserInvalidated(request.getName());
         }
         return error;
     }
 
-    private @Nullable ApiError setPassword(User user, String hashedPassword, String done) {
+    private @Nullable ApiError setPassword(User user, String hashedPassword, String logMessage) {
         byte[] hash = {};
         if (!user.getOptions().getNoPassword()) {
             try {
@@ -183,7 +183,7 @@ public final class AuthRegistry {
         putAndRevokeTokens(
                 user.toBuilder().setPassword(ByteString.copyFrom(hash)).build());
         publish();
-        LOG.atInfo().addKeyValue("user-name", user.getName().toStringUtf8()).log(done);
+        LOG.atInfo().addKeyValue("user-name", user.getName().toStringUtf8()).log(logMessage);
         return null;
     }
 
@@ -347,15 +347,15 @@ public final class AuthRegistry {
     }
 
     private AuthUser writeAndRevokeTokens(User user) {
-        long next = view.revision() + 1;
-        byte[] body = ByteBuffer.allocate(Long.BYTES).putLong(next).array();
+        long nextRevision = view.revision() + 1;
+        byte[] body = ByteBuffer.allocate(Long.BYTES).putLong(nextRevision).array();
         store.putRow(RowTypes.MIN_TOKEN_REVISION, user.getName().toByteArray(), body);
-        return write(user, next);
+        return write(user, nextRevision);
     }
 
-    private AuthUser write(User user, long minUserTokenRevision) {
+    private AuthUser write(User user, long userMinTokenRevision) {
         store.putRow(RowTypes.USER, user.getName().toByteArray(), user.toByteArray());
-        return new AuthUser(user, minUserTokenRevision);
+        return new AuthUser(user, userMinTokenRevision);
     }
 
     private void putRole(Role role) {
@@ -376,18 +376,18 @@ public final class AuthRegistry {
     }
 
     private void load() {
-        users = table(RowTypes.USER, body -> new AuthUser(ProtoParser.parse(User.parser(), body)));
-        roles = table(RowTypes.ROLE, body -> ProtoParser.parse(Role.parser(), body));
+        users = loadTable(RowTypes.USER, body -> new AuthUser(ProtoParser.parse(User.parser(), body)));
+        roles = loadTable(RowTypes.ROLE, body -> ProtoParser.parse(Role.parser(), body));
         List<Row> settings = store.rows(RowTypes.AUTH_SETTINGS);
-        NameTable<Long> revoked =
-                table(RowTypes.MIN_TOKEN_REVISION, body -> ByteBuffer.wrap(body).getLong());
+        NameTable<Long> revoked = loadTable(
+                RowTypes.MIN_TOKEN_REVISION, body -> ByteBuffer.wrap(body).getLong());
         users = users.map(user -> {
             Long revision = revoked.get(user.stored().getName().toStringUtf8());
             return revision == null ? user : new AuthUser(user.stored(), revision);
         });
         if (settings.isEmpty()) {
             minTokenRevision = 0;
-            view = AuthView.FRESH;
+            view = AuthView.INITIAL;
         } else {
             ByteBuffer body = ByteBuffer.wrap(settings.getFirst().body());
             boolean enabled = body.get() != 0;
@@ -402,7 +402,7 @@ public final class AuthRegistry {
         T parse(byte[] body) throws InvalidProtocolBufferException;
     }
 
-    private <T> NameTable<T> table(int type, Parser<T> parser) {
+    private <T> NameTable<T> loadTable(int type, Parser<T> parser) {
         List<String> names = new ArrayList<>();
         List<T> values = new ArrayList<>();
         try {

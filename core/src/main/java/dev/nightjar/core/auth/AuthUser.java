@@ -52,23 +52,24 @@ final class AuthUser {
     }
 
     /** Returns the keys that the user can access under the given role table. */
-    KeyRanges may(Access access, NameTable<Role> roles) {
-        Grants known = grants;
-        if (known == null || known.roles != roles) {
-            known = new Grants(roles, ranges(Access.READ, roles), ranges(Access.WRITE, roles));
-            grants = known;
+    KeyRanges grantedRanges(Access access, NameTable<Role> roles) {
+        Grants cached = grants;
+        if (cached == null || cached.roles != roles) {
+            cached = new Grants(roles, computeRanges(Access.READ, roles), computeRanges(Access.WRITE, roles));
+            grants = cached;
         }
-        return access == Access.READ ? known.read : known.write;
+        return access == Access.READ ? cached.read : cached.write;
     }
 
-    private KeyRanges ranges(Access access, NameTable<Role> roles) {
-        Permission.Type alone = access == Access.READ ? Permission.Type.READ : Permission.Type.WRITE;
+    private KeyRanges computeRanges(Access access, NameTable<Role> roles) {
+        Permission.Type exactType = access == Access.READ ? Permission.Type.READ : Permission.Type.WRITE;
         List<Permission> granted = new ArrayList<>();
         for (String name : stored.getRolesList()) {
             Role role = roles.get(name);
             if (role != null) {
                 for (Permission permission : role.getKeyPermissionList()) {
-                    if (permission.getPermType() == alone || permission.getPermType() == Permission.Type.READWRITE) {
+                    if (permission.getPermType() == exactType
+                            || permission.getPermType() == Permission.Type.READWRITE) {
                         granted.add(permission);
                     }
                 }

@@ -33,7 +33,7 @@ public final class AuthView {
     private static final Logger LOG = LoggerFactory.getLogger(AuthView.class);
 
     /** The state of a new store. */
-    static final AuthView FRESH = new AuthView(false, 1, 0, NameTable.empty(), NameTable.empty());
+    static final AuthView INITIAL = new AuthView(false, 1, 0, NameTable.empty(), NameTable.empty());
 
     private final boolean enabled;
     private final long revision;
@@ -79,16 +79,16 @@ public final class AuthView {
 
     /** Checks access to a key or to every key in a range. {@code rangeEnd} follows the conventions of the etcd API. */
     public @Nullable ApiError checkKeys(Caller caller, Access access, byte[] key, byte[] rangeEnd) {
-        return checkKeys(caller, access, granted -> granted.cover(key, rangeEnd));
+        return checkKeys(caller, access, granted -> granted.covers(key, rangeEnd));
     }
 
     /** Checks access to every key of a possibly very large set, sorted in unsigned byte order. */
     @Nullable
     ApiError checkKeys(Caller caller, Access access, NavigableSet<byte[]> keys) {
-        return checkKeys(caller, access, granted -> granted.cover(keys));
+        return checkKeys(caller, access, granted -> granted.covers(keys));
     }
 
-    private @Nullable ApiError checkKeys(Caller caller, Access access, Predicate<KeyRanges> question) {
+    private @Nullable ApiError checkKeys(Caller caller, Access access, Predicate<KeyRanges> isCovered) {
         if (!enabled) {
             return null;
         }
@@ -107,7 +107,7 @@ public final class AuthView {
         if (user == null) {
             LOG.atError().addKeyValue("user-name", caller.user()).log("cannot find a user for permission check");
         }
-        return user != null && (user.isRoot() || question.test(user.may(access, roles)))
+        return user != null && (user.isRoot() || isCovered.test(user.grantedRanges(access, roles)))
                 ? null
                 : ApiError.PERMISSION_DENIED;
     }
@@ -162,7 +162,7 @@ public final class AuthView {
         if (!enabled) {
             return ApiError.AUTH_NOT_ENABLED;
         }
-        return passwordHash(user) == null || isWithoutPassword(user) ? ApiError.AUTH_FAILED : null;
+        return passwordHash(user) == null || isNoPasswordUser(user) ? ApiError.AUTH_FAILED : null;
     }
 
     /** Checks that the user exists and that the caller is allowed to see its {@linkplain #rolesOf roles}. */
@@ -230,7 +230,7 @@ public final class AuthView {
     }
 
     /** Returns whether the user was created with {@code no_password} and can authenticate only by certificate. */
-    public boolean isWithoutPassword(String user) {
+    public boolean isNoPasswordUser(String user) {
         AuthUser found = users.get(user);
         return found != null && found.stored().getOptions().getNoPassword();
     }

@@ -24,10 +24,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class KeyRanges {
     /** The range end that means "no upper bound". */
-    private static final byte[] OPEN = {0};
+    private static final byte[] UNBOUNDED = {0};
 
     private static final byte[] FIRST_KEY = {0};
-    private static final byte[] BEFORE_ALL = {};
+    private static final byte[] EMPTY_KEY = {};
 
     private final byte[][] starts;
     /** The exclusive end of each interval; null if unbounded. */
@@ -52,7 +52,7 @@ final class KeyRanges {
             Interval last = merged.isEmpty() ? null : merged.getLast();
             if (last == null || (last.end != null && Arrays.compareUnsigned(last.end, next.start) < 0)) {
                 merged.add(next);
-            } else if (reaches(next.end, last.end)) {
+            } else if (endsAtOrAfter(next.end, last.end)) {
                 merged.set(merged.size() - 1, new Interval(last.start, next.end));
             }
         }
@@ -63,7 +63,9 @@ final class KeyRanges {
     static boolean isValid(ByteString key, ByteString rangeEnd) {
         byte[] end = rangeEnd.toByteArray();
         return !key.isEmpty()
-                && (end.length == 0 || Arrays.equals(end, OPEN) || Arrays.compareUnsigned(key.toByteArray(), end) < 0);
+                && (end.length == 0
+                        || Arrays.equals(end, UNBOUNDED)
+                        || Arrays.compareUnsigned(key.toByteArray(), end) < 0);
     }
 
     /**
@@ -72,19 +74,20 @@ final class KeyRanges {
      * @param key the first key; empty, which watches allow, means the smallest possible key
      * @param rangeEnd empty for a single key, a single zero byte for no upper bound
      */
-    boolean cover(byte[] key, byte[] rangeEnd) {
+    boolean covers(byte[] key, byte[] rangeEnd) {
         byte[] first = key.length == 0 ? FIRST_KEY : key;
         int index = find(first);
         return index >= 0
-                && (rangeEnd.length == 0 || reaches(ends[index], Arrays.equals(rangeEnd, OPEN) ? null : rangeEnd));
+                && (rangeEnd.length == 0
+                        || endsAtOrAfter(ends[index], Arrays.equals(rangeEnd, UNBOUNDED) ? null : rangeEnd));
     }
 
     /**
      * Returns whether every key of a set is covered. Costs one search per interval touched, regardless of the size of
      * the set.
      */
-    boolean cover(NavigableSet<byte[]> keys) {
-        byte[] key = keys.ceiling(BEFORE_ALL);
+    boolean covers(NavigableSet<byte[]> keys) {
+        byte[] key = keys.ceiling(EMPTY_KEY);
         while (key != null) {
             int index = find(key);
             if (index < 0) {
@@ -105,7 +108,7 @@ final class KeyRanges {
     }
 
     /** Returns whether {@code end >= other}, where null is unbounded. */
-    private static boolean reaches(byte @Nullable [] end, byte @Nullable [] other) {
+    private static boolean endsAtOrAfter(byte @Nullable [] end, byte @Nullable [] other) {
         return end == null || (other != null && Arrays.compareUnsigned(end, other) >= 0);
     }
 
@@ -113,6 +116,6 @@ final class KeyRanges {
         if (rangeEnd.length == 0) {
             return Arrays.copyOf(key, key.length + 1);
         }
-        return Arrays.equals(rangeEnd, OPEN) ? null : rangeEnd;
+        return Arrays.equals(rangeEnd, UNBOUNDED) ? null : rangeEnd;
     }
 }

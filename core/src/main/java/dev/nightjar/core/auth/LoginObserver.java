@@ -12,11 +12,11 @@ public interface LoginObserver {
     LoginObserver NONE = new LoginObserver() {};
 
     /** Called when a user has authenticated and was issued this token. */
-    default void loggedIn(String user, String token) {}
+    default void onLogin(String user, String token) {}
 
     /** Called when a user was deleted or got a new password. */
-    default void loggedOut(String user) {}
+    default void onUserInvalidated(String user) {}
 
     /** Called when authentication was disabled, or the auth state was replaced by a Raft snapshot. */
-    default void allLoggedOut() {}
+    default void onAllInvalidated() {}
 }

@@ -59,45 +59,45 @@ final class NameTable<T> {
             changed[index] = value;
             return new NameTable<>(names, changed);
         }
-        int place = -index - 1;
-        String[] moreNames = Arrays.copyOf(names, names.length + 1);
-        Object[] moreValues = Arrays.copyOf(values, names.length + 1);
-        System.arraycopy(names, place, moreNames, place + 1, names.length - place);
-        System.arraycopy(values, place, moreValues, place + 1, names.length - place);
-        moreNames[place] = name;
-        moreValues[place] = value;
-        return new NameTable<>(moreNames, moreValues);
+        int position = -index - 1;
+        String[] newNames = Arrays.copyOf(names, names.length + 1);
+        Object[] newValues = Arrays.copyOf(values, names.length + 1);
+        System.arraycopy(names, position, newNames, position + 1, names.length - position);
+        System.arraycopy(values, position, newValues, position + 1, names.length - position);
+        newNames[position] = name;
+        newValues[position] = value;
+        return new NameTable<>(newNames, newValues);
     }
 
     /** Returns a copy without the entry, which must exist. */
     NameTable<T> without(String name) {
-        int place = Arrays.binarySearch(names, name, NameTable::compare);
-        String[] fewerNames = Arrays.copyOf(names, names.length - 1);
-        Object[] fewerValues = Arrays.copyOf(values, names.length - 1);
-        System.arraycopy(names, place + 1, fewerNames, place, names.length - place - 1);
-        System.arraycopy(values, place + 1, fewerValues, place, names.length - place - 1);
-        return new NameTable<>(fewerNames, fewerValues);
+        int position = Arrays.binarySearch(names, name, NameTable::compare);
+        String[] newNames = Arrays.copyOf(names, names.length - 1);
+        Object[] newValues = Arrays.copyOf(values, names.length - 1);
+        System.arraycopy(names, position + 1, newNames, position, names.length - position - 1);
+        System.arraycopy(values, position + 1, newValues, position, names.length - position - 1);
+        return new NameTable<>(newNames, newValues);
     }
 
     /** Returns a copy with the function applied to each value. */
     @SuppressWarnings("unchecked") // the array only holds values of type T
-    NameTable<T> map(UnaryOperator<T> change) {
+    NameTable<T> map(UnaryOperator<T> function) {
         Object[] changed = new Object[values.length];
-        Arrays.setAll(changed, i -> change.apply((T) values[i]));
+        Arrays.setAll(changed, i -> function.apply((T) values[i]));
         return new NameTable<>(names, changed);
     }
 
     /** Compares in UTF-8 byte order, in which surrogate pairs sort after all other characters. */
-    static int compare(String one, String other) {
-        int common = Math.min(one.length(), other.length());
+    static int compare(String left, String right) {
+        int common = Math.min(left.length(), right.length());
         for (int i = 0; i < common; i++) {
-            char a = one.charAt(i);
-            char b = other.charAt(i);
+            char a = left.charAt(i);
+            char b = right.charAt(i);
             if (a != b) {
-                boolean pair = Character.isSurrogate(a);
-                return pair == Character.isSurrogate(b) ? a - b : pair ? 1 : -1;
+                boolean surrogate = Character.isSurrogate(a);
+                return surrogate == Character.isSurrogate(b) ? a - b : surrogate ? 1 : -1;
             }
         }
-        return one.length() - other.length();
+        return left.length() - right.length();
     }
 }

@@ -39,9 +39,9 @@ public record RequestPermissions(AuthView view, Caller caller, LongFunction<Navi
      * together.
      *
      * @param lease the lease ID in the request; 0 for none
-     * @param previous whether the request asks for the previous value
+     * @param prevKv whether the request asks for the previous value
      */
-    public @Nullable ApiError checkPut(byte[] key, long lease, boolean previous) {
+    public @Nullable ApiError checkPut(byte[] key, long lease, boolean prevKv) {
         if (!view.enabled()) {
             return null;
         }
@@ -49,7 +49,7 @@ public record RequestPermissions(AuthView view, Caller caller, LongFunction<Navi
         if (error == null && lease != 0) {
             error = checkLease(Access.WRITE, lease);
         }
-        return error == null && previous ? view.checkKeys(caller, Access.READ, key, NO_END) : error;
+        return error == null && prevKv ? view.checkKeys(caller, Access.READ, key, NO_END) : error;
     }
 
     /** Authorizes a delete. */

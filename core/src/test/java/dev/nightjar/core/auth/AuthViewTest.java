@@ -7,9 +7,9 @@ package dev.nightjar.core.auth;
 import static dev.nightjar.api.authpb.Permission.Type.READ;
 import static dev.nightjar.api.authpb.Permission.Type.READWRITE;
 import static dev.nightjar.api.authpb.Permission.Type.WRITE;
-import static dev.nightjar.core.auth.AuthSteps.end;
-import static dev.nightjar.core.auth.AuthSteps.grant;
-import static dev.nightjar.core.auth.AuthSteps.key;
+import static dev.nightjar.core.auth.AuthFixtures.end;
+import static dev.nightjar.core.auth.AuthFixtures.grant;
+import static dev.nightjar.core.auth.AuthFixtures.key;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Logger;
@@ -32,12 +32,12 @@ class AuthViewTest {
     @BeforeEach
     void enabled() throws IOException {
         auth = new AuthRegistry(MvccStore.open(new MemoryRecordStore()), LoginObserver.NONE);
-        AuthSteps.addHolder(auth, "u", READ, "a", "c..e", "e..g", "f..k", "x..");
+        AuthFixtures.addUserWithRole(auth, "u", READ, "a", "c..e", "e..g", "f..k", "x..");
         auth.addRole("second");
         grant(auth, "second", WRITE, "d");
         grant(auth, "second", READWRITE, "k..m");
         auth.grantRole("u", "second");
-        AuthSteps.enable(auth);
+        AuthFixtures.enable(auth);
     }
 
     private @Nullable ApiError check(Caller caller, Access access, String range) {
@@ -77,7 +77,7 @@ class AuthViewTest {
 
     @Test
     void empty_key_is_treated_as_the_smallest_key() {
-        AuthSteps.addHolder(auth, "all", READ, "..");
+        AuthFixtures.addUserWithRole(auth, "all", READ, "..");
         Caller all = auth.view().caller("all");
         assertThat(auth.view().checkKeys(all, Access.READ, new byte[0], new byte[1]))
                 .isNull();
@@ -155,7 +155,7 @@ class AuthViewTest {
     @Test
     void role_change_takes_effect_immediately() {
         assertThat(check(auth.view().caller("u"), Access.READ, "a")).isNull();
-        AuthSteps.revoke(auth, "u", "a");
+        AuthFixtures.revoke(auth, "u", "a");
         assertThat(check(auth.view().caller("u"), Access.READ, "a")).isEqualTo(ApiError.PERMISSION_DENIED);
         grant(auth, "second", READ, "..");
         assertThat(check(auth.view().caller("u"), Access.READ, "a")).isNull();

@@ -42,20 +42,22 @@ class KeyRangesTest {
                 }
             }
             KeyRanges ranges = KeyRanges.of(grants);
-            NavigableSet<byte[]> several = new TreeSet<>(Arrays::compareUnsigned);
-            KEYS.stream().filter(key -> random.nextInt(5) == 0).forEach(several::add);
-            assertThat(ranges.cover(several))
+            NavigableSet<byte[]> keySet = new TreeSet<>(Arrays::compareUnsigned);
+            KEYS.stream().filter(key -> random.nextInt(5) == 0).forEach(keySet::add);
+            assertThat(ranges.covers(keySet))
                     .as("%s, -Dnightjar.seed=%d", text(grants), seed)
-                    .isEqualTo(several.stream().allMatch(key -> grants.stream().anyMatch(grant -> holds(grant, key))));
-            Permission asked = range();
-            List<byte[]> within = KEYS.stream().filter(key -> holds(asked, key)).toList();
-            if (!within.isEmpty()) {
+                    .isEqualTo(keySet.stream()
+                            .allMatch(key -> grants.stream().anyMatch(grant -> contains(grant, key))));
+            Permission query = range();
+            List<byte[]> keysInQuery =
+                    KEYS.stream().filter(key -> contains(query, key)).toList();
+            if (!keysInQuery.isEmpty()) {
                 boolean expected =
-                        within.stream().allMatch(key -> grants.stream().anyMatch(grant -> holds(grant, key)));
-                assertThat(ranges.cover(
-                                asked.getKey().toByteArray(),
-                                asked.getRangeEnd().toByteArray()))
-                        .as("%s of %s, -Dnightjar.seed=%d", text(asked), text(grants), seed)
+                        keysInQuery.stream().allMatch(key -> grants.stream().anyMatch(grant -> contains(grant, key)));
+                assertThat(ranges.covers(
+                                query.getKey().toByteArray(),
+                                query.getRangeEnd().toByteArray()))
+                        .as("%s of %s, -Dnightjar.seed=%d", text(query), text(grants), seed)
                         .isEqualTo(expected);
                 covered += expected ? 1 : 0;
             }
@@ -75,7 +77,7 @@ class KeyRangesTest {
         return BOUNDS.get(random.nextInt(BOUNDS.size()));
     }
 
-    private static boolean holds(Permission range, byte[] key) {
+    private static boolean contains(Permission range, byte[] key) {
         byte[] from = range.getKey().toByteArray();
         byte[] end = range.getRangeEnd().toByteArray();
         if (end.length == 0) {
@@ -86,9 +88,9 @@ class KeyRangesTest {
     }
 
     /** Returns all non-empty keys of the bytes 0 and 1, up to the given length. */
-    private static List<byte[]> keys(int longest) {
+    private static List<byte[]> keys(int maxLength) {
         List<byte[]> keys = new ArrayList<>(List.of(new byte[] {0}, new byte[] {1}));
-        for (int i = 0; keys.get(i).length < longest; i++) {
+        for (int i = 0; keys.get(i).length < maxLength; i++) {
             for (byte last = 0; last <= 1; last++) {
                 byte[] longer = Arrays.copyOf(keys.get(i), keys.get(i).length + 1);
                 longer[longer.length - 1] = last;

@@ -7,8 +7,8 @@ package dev.nightjar.core.auth;
 import static dev.nightjar.api.authpb.Permission.Type.READ;
 import static dev.nightjar.api.authpb.Permission.Type.READWRITE;
 import static dev.nightjar.api.authpb.Permission.Type.WRITE;
-import static dev.nightjar.core.auth.AuthSteps.bytes;
-import static dev.nightjar.core.auth.AuthSteps.grant;
+import static dev.nightjar.core.auth.AuthFixtures.bytes;
+import static dev.nightjar.core.auth.AuthFixtures.grant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
@@ -41,10 +41,10 @@ class RequestPermissionsTest {
     @BeforeEach
     void enabled() throws IOException {
         auth = new AuthRegistry(MvccStore.open(new MemoryRecordStore()), LoginObserver.NONE);
-        AuthSteps.addHolder(auth, "u", READ, "r..s");
+        AuthFixtures.addUserWithRole(auth, "u", READ, "r..s");
         grant(auth, "u", WRITE, "w..x");
         grant(auth, "u", READWRITE, "b..c");
-        AuthSteps.enable(auth);
+        AuthFixtures.enable(auth);
     }
 
     private RequestPermissions of(Caller caller) {
@@ -87,13 +87,13 @@ class RequestPermissionsTest {
     @MethodSource("operations")
     void operation_needs_the_same_permissions_alone_and_in_a_transaction(RequestOp operation, boolean allowed) {
         ApiError expected = allowed ? null : ApiError.PERMISSION_DENIED;
-        TxnRequest then = TxnRequest.newBuilder().addSuccess(operation).build();
-        TxnRequest otherwise = TxnRequest.newBuilder()
+        TxnRequest inSuccess = TxnRequest.newBuilder().addSuccess(operation).build();
+        TxnRequest inFailure = TxnRequest.newBuilder()
                 .addSuccess(range("r", ""))
                 .addFailure(operation)
                 .build();
         TxnRequest nested = TxnRequest.newBuilder()
-                .addSuccess(RequestOp.newBuilder().setRequestTxn(otherwise))
+                .addSuccess(RequestOp.newBuilder().setRequestTxn(inFailure))
                 .build();
         RequestPermissions user = of(auth.view().caller("u"));
         switch (operation.getRequestCase()) {
@@ -108,7 +108,7 @@ class RequestPermissionsTest {
             }
             case REQUEST_TXN, REQUEST_NOT_SET -> {}
         }
-        for (TxnRequest request : List.of(then, otherwise, nested)) {
+        for (TxnRequest request : List.of(inSuccess, inFailure, nested)) {
             assertThat(user.check(request)).isEqualTo(expected);
             assertThat(of(auth.view().server()).check(request)).isNull();
         }
@@ -141,14 +141,15 @@ class RequestPermissionsTest {
     @Test
     void requests_are_not_inspected_while_auth_is_disabled() {
         auth.disable();
-        RequestPermissions anybody = new RequestPermissions(auth.view(), Caller.ANONYMOUS, _ -> {
+        RequestPermissions anonymous = new RequestPermissions(auth.view(), Caller.ANONYMOUS, _ -> {
             throw new AssertionError("unexpected lookup of lease keys");
         });
-        assertThat(anybody.checkPut(bytes("x"), 2, true)).isNull();
-        assertThat(anybody.checkLease(Access.WRITE, 2)).isNull();
-        assertThat(anybody.check(compare("x", ""))).isNull();
-        assertThat(anybody.check(range("x", "").getRequestRange())).isNull();
-        assertThat(anybody.check(delete("x", "", true).getRequestDeleteRange())).isNull();
+        assertThat(anonymous.checkPut(bytes("x"), 2, true)).isNull();
+        assertThat(anonymous.checkLease(Access.WRITE, 2)).isNull();
+        assertThat(anonymous.check(compare("x", ""))).isNull();
+        assertThat(anonymous.check(range("x", "").getRequestRange())).isNull();
+        assertThat(anonymous.check(delete("x", "", true).getRequestDeleteRange()))
+                .isNull();
     }
 
     private static TxnRequest compare(String key, String end) {
@@ -167,21 +168,21 @@ class RequestPermissionsTest {
                 .build();
     }
 
-    private static RequestOp put(String key, long lease, boolean previous) {
+    private static RequestOp put(String key, long lease, boolean prevKv) {
         return RequestOp.newBuilder()
                 .setRequestPut(PutRequest.newBuilder()
                         .setKey(ByteString.copyFromUtf8(key))
                         .setLease(lease)
-                        .setPrevKv(previous))
+                        .setPrevKv(prevKv))
                 .build();
     }
 
-    private static RequestOp delete(String key, String end, boolean previous) {
+    private static RequestOp delete(String key, String end, boolean prevKv) {
         return RequestOp.newBuilder()
                 .setRequestDeleteRange(DeleteRangeRequest.newBuilder()
                         .setKey(ByteString.copyFromUtf8(key))
                         .setRangeEnd(ByteString.copyFromUtf8(end))
-                        .setPrevKv(previous))
+                        .setPrevKv(prevKv))
                 .build();
     }
 }

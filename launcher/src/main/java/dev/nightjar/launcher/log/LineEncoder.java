@@ -36,7 +36,7 @@ import org.slf4j.event.KeyValuePair;
 final class LineEncoder extends EncoderBase<ILoggingEvent> {
 
     /** Truncates string fields, which may come from unauthenticated clients. */
-    static final int MOST_TEXT = 4096;
+    static final int MAX_FIELD_LENGTH = 4096;
 
     private static final DateTimeFormatter TIME =
             DateTimeFormatter.ofPattern("yyyy-MM-dd'T'HH:mm:ss.SSSSSSXX", Locale.ROOT);
@@ -99,7 +99,7 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
         List<KeyValuePair> pairs = event.getKeyValuePairs();
         if (pairs != null) {
             for (KeyValuePair pair : pairs) {
-                appendField(out, pair.key, shortened(pair.value));
+                appendField(out, pair.key, truncate(pair.value));
                 error |= pair.key.equals("error");
             }
         }
@@ -116,8 +116,10 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
         return out.toString();
     }
 
-    private static @Nullable Object shortened(@Nullable Object value) {
-        return value instanceof String text && text.length() > MOST_TEXT ? text.substring(0, MOST_TEXT) + "…" : value;
+    private static @Nullable Object truncate(@Nullable Object value) {
+        return value instanceof String text && text.length() > MAX_FIELD_LENGTH
+                ? text.substring(0, MAX_FIELD_LENGTH) + "…"
+                : value;
     }
 
     private void appendField(StringBuilder out, String key, @Nullable Object value) {

@@ -33,7 +33,7 @@ final class LogOutput extends OutputStream {
     /** Opens the destination, initially and after each failure. */
     @FunctionalInterface
     interface Opener {
-        OutputStream open() throws IOException;
+        OutputStream current() throws IOException;
     }
 
     static final Path JOURNAL_SOCKET = Path.of("/run/systemd/journal/stdout");
@@ -49,7 +49,7 @@ final class LogOutput extends OutputStream {
     /** Opens the destination; throws if this first attempt fails. */
     LogOutput(Opener opener) throws IOException {
         this.opener = opener;
-        this.stream = opener.open();
+        this.stream = opener.current();
     }
 
     /** Writes to standard output or error. They are never closed, because they could not be reopened. */
@@ -103,8 +103,8 @@ final class LogOutput extends OutputStream {
             var _ = channel.connect(UnixDomainSocketAddress.of(socket));
             // The stream header: identifier, unit (detected by journald), default priority, whether lines have a
             // priority prefix, and whether to forward to syslog, the kernel log and the console.
-            String greeting = JOURNAL_IDENTIFIER + "\n\n" + SYSLOG_INFO + "\n1\n0\n0\n0\n";
-            ByteBuffer bytes = ByteBuffer.wrap(greeting.getBytes(StandardCharsets.UTF_8));
+            String header = JOURNAL_IDENTIFIER + "\n\n" + SYSLOG_INFO + "\n1\n0\n0\n0\n";
+            ByteBuffer bytes = ByteBuffer.wrap(header.getBytes(StandardCharsets.UTF_8));
             while (bytes.hasRemaining()) {
                 var _ = channel.write(bytes);
             }
@@ -118,13 +118,13 @@ final class LogOutput extends OutputStream {
     @Override
     public void write(byte[] bytes, int offset, int length) {
         try {
-            OutputStream open = stream;
-            if (open == null) {
-                open = opener.open();
-                stream = open;
+            OutputStream current = stream;
+            if (current == null) {
+                current = opener.current();
+                stream = current;
             }
-            open.write(bytes, offset, length);
-            open.flush();
+            current.write(bytes, offset, length);
+            current.flush();
         } catch (IOException e) {
             close();
         }
@@ -137,11 +137,11 @@ final class LogOutput extends OutputStream {
 
     @Override
     public void close() {
-        OutputStream open = stream;
+        OutputStream current = stream;
         stream = null;
-        if (open != null) {
+        if (current != null) {
             try {
-                open.close();
+                current.close();
             } catch (IOException e) {
                 // cannot be logged
             }

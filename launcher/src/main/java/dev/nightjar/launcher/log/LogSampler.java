@@ -28,29 +28,29 @@ final class LogSampler extends Filter<ILoggingEvent> {
     private static final int COUNT_BITS = 24;
     private static final long COUNT_MASK = (1L << COUNT_BITS) - 1;
 
-    private final LogLevel least;
+    private final LogLevel minLevel;
     private final AtomicLongArray counters = new AtomicLongArray(COUNTERS);
 
-    LogSampler(LogLevel least) {
-        this.least = least;
+    LogSampler(LogLevel minLevel) {
+        this.minLevel = minLevel;
     }
 
     @Override
     public FilterReply decide(ILoggingEvent event) {
         LogLevel level = LineEncoder.level(event);
-        if (level.compareTo(least) < 0) {
+        if (level.compareTo(minLevel) < 0) {
             return FilterReply.DENY;
         }
         String message = event.getMessage();
         int hash =
                 31 * (message == null ? 0 : message.hashCode()) + level.text().hashCode();
-        long count = next(Math.floorMod(hash ^ (hash >>> 16), COUNTERS), event.getTimeStamp() / 1000);
-        boolean shown = count <= FIRST || (count - FIRST) % THEREAFTER == 0;
-        return shown ? FilterReply.NEUTRAL : FilterReply.DENY;
+        long count = increment(Math.floorMod(hash ^ (hash >>> 16), COUNTERS), event.getTimeStamp() / 1000);
+        boolean sampled = count <= FIRST || (count - FIRST) % THEREAFTER == 0;
+        return sampled ? FilterReply.NEUTRAL : FilterReply.DENY;
     }
 
     /** Increments a counter, resetting it in a new second, and returns the count. */
-    private long next(int index, long second) {
+    private long increment(int index, long second) {
         long after = counters.updateAndGet(index, before -> {
             boolean same = before >>> COUNT_BITS == second && (before & COUNT_MASK) < COUNT_MASK;
             return same ? before + 1 : second << COUNT_BITS | 1;

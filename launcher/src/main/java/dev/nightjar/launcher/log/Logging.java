@@ -55,8 +55,8 @@ public final class Logging {
             "java.",
             "jdk.",
             "sun.",
-            "dev.nightjar.launcher.log.JulBridge",
-            PrintedLines.class.getName());
+            JulBridge.class.getName(),
+            PrintRedirector.class.getName());
 
     /** How long a thread waits for its line to be written; well below the default election timeout. */
     private static final Duration WRITE_TIMEOUT = Duration.ofMillis(400);
@@ -69,9 +69,9 @@ public final class Logging {
      * Redirects {@code System.out} and {@code System.err}, so that what libraries print becomes log lines once logging
      * has started.
      */
-    public static void takePrintedLines() {
-        System.setOut(PrintedLines.instead(System.out));
-        System.setErr(PrintedLines.instead(System.err));
+    public static void redirectStandardStreams() {
+        System.setOut(PrintRedirector.wrap(System.out));
+        System.setErr(PrintRedirector.wrap(System.err));
     }
 
     /** Applies the configuration to the whole process, including {@code java.util.logging}. */
@@ -130,7 +130,7 @@ public final class Logging {
         appender.setName("log");
         appender.setEncoder(encoder);
         appender.addFilter(sampler);
-        appender.setOutputStream(new DetachedOutput(stream, newSerialExecutor("nightjar-log-writer"), WRITE_TIMEOUT));
+        appender.setOutputStream(new AsyncOutput(stream, newSerialExecutor("nightjar-log-writer"), WRITE_TIMEOUT));
         appender.start();
         return appender;
     }
@@ -181,39 +181,39 @@ public final class Logging {
     }
 
     /** Converts printed text to log lines. Thread-safe. */
-    private static final class PrintedLines extends OutputStream {
+    private static final class PrintRedirector extends OutputStream {
         /** Longer lines are split. */
-        private static final int MOST_BYTES = 8192;
+        private static final int MAX_LINE_BYTES = 8192;
 
-        private final PrintStream before;
+        private final PrintStream original;
         private final ByteArrayOutputStream line = new ByteArrayOutputStream();
 
-        /** Text goes to {@code before} until logging has started. */
-        private PrintedLines(PrintStream before) {
-            this.before = before;
+        /** Text goes to {@code original} until logging has started. */
+        private PrintRedirector(PrintStream original) {
+            this.original = original;
         }
 
-        static PrintStream instead(PrintStream stream) {
-            return new PrintStream(new PrintedLines(stream), true, StandardCharsets.UTF_8);
+        static PrintStream wrap(PrintStream stream) {
+            return new PrintStream(new PrintRedirector(stream), true, StandardCharsets.UTF_8);
         }
 
         @Override
         public synchronized void write(int value) {
-            if (value == '\n' || line.size() == MOST_BYTES) {
-                end();
+            if (value == '\n' || line.size() == MAX_LINE_BYTES) {
+                endLine();
             }
             if (value != '\n' && value != '\r') {
                 line.write(value);
             }
         }
 
-        private void end() {
+        private void endLine() {
             String text = line.toString(StandardCharsets.UTF_8);
             line.reset();
             if (!started) {
-                before.println(text);
+                original.println(text);
             } else if (!text.isBlank()) {
-                LoggerFactory.getLogger(PrintedLines.class).warn(text);
+                LoggerFactory.getLogger(PrintRedirector.class).warn(text);
             }
         }
     }

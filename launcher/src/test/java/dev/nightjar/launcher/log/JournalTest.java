@@ -38,7 +38,7 @@ final class JournalTest {
         return new BufferedReader(Channels.newReader(journal.accept(), StandardCharsets.UTF_8));
     }
 
-    private static void assertGreets(BufferedReader in) throws IOException {
+    private static void assertStreamHeader(BufferedReader in) throws IOException {
         for (String line : new String[] {"nightjar", "", "6", "1", "0", "0", "0"}) {
             assertThat(in.readLine()).isEqualTo(line);
         }
@@ -58,7 +58,7 @@ final class JournalTest {
         try (ServerSocketChannel journal = listen();
                 LogOutput out = LogOutput.journal(directory.resolve("stdout"));
                 BufferedReader in = accept(journal)) {
-            assertGreets(in);
+            assertStreamHeader(in);
             out.write(line(Level.WARN, "careful"));
             out.write(line(Level.DEBUG, "by the way"));
             assertThat(in.readLine())
@@ -81,7 +81,7 @@ final class JournalTest {
         try (ServerSocketChannel journal = listen()) {
             out.write(line(Level.INFO, "found"));
             try (BufferedReader in = accept(journal)) {
-                assertGreets(in);
+                assertStreamHeader(in);
                 assertThat(in.readLine()).contains("found");
             }
         }

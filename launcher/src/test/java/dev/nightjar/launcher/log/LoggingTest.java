@@ -111,7 +111,7 @@ class LoggingTest {
                 .addKeyValue("user", "u".repeat(1_000_000))
                 .log("x");
 
-        assertThat(lines().getFirst()).endsWith("\"user\":\"" + "u".repeat(LineEncoder.MOST_TEXT) + "…\"}");
+        assertThat(lines().getFirst()).endsWith("\"user\":\"" + "u".repeat(LineEncoder.MAX_FIELD_LENGTH) + "…\"}");
     }
 
     @Test

@@ -28,10 +28,10 @@ public final class Gateway implements HttpHandler {
     private static final String PREFIX = "/v3/";
 
     /** An alias of {@link #PREFIX} for older clients. */
-    private static final String OLD_PREFIX = "/v3beta/";
+    private static final String BETA_PREFIX = "/v3beta/";
 
     private static final String OPEN_API = "/v3/openapi.json";
-    private static final String METADATA = "grpc-metadata-";
+    private static final String METADATA_PREFIX = "grpc-metadata-";
     private static final String BEARER = "Bearer";
 
     private static final Status NOT_FOUND = Status.NOT_FOUND.withDescription("Not Found");
@@ -40,7 +40,7 @@ public final class Gateway implements HttpHandler {
     private final Map<String, RawHandler> handlers;
     private final WireObserver observer;
     private final int maxMessageBytes;
-    private final Executor conversions;
+    private final Executor conversionExecutor;
     private final BooleanSupplier authEnabled;
 
     /**
@@ -49,7 +49,7 @@ public final class Gateway implements HttpHandler {
      * @param handlers the gRPC handlers, by full method name
      * @param observer records gateway calls like gRPC calls
      * @param maxMessageBytes the maximum size of a request, as protobuf
-     * @param conversions converts large messages to and from JSON; each call has at most two tasks on it
+     * @param conversionExecutor converts large messages to and from JSON; each call has at most two tasks on it
      * @param authEnabled whether authentication is enabled; if so, the handler can reject a call before any JSON is
      *     parsed
      */
@@ -57,37 +57,39 @@ public final class Gateway implements HttpHandler {
             Map<String, RawHandler> handlers,
             WireObserver observer,
             int maxMessageBytes,
-            Executor conversions,
+            Executor conversionExecutor,
             BooleanSupplier authEnabled) {
         this.handlers = handlers;
         this.observer = observer;
         this.maxMessageBytes = maxMessageBytes;
-        this.conversions = conversions;
+        this.conversionExecutor = conversionExecutor;
         this.authEnabled = authEnabled;
     }
 
     @Override
     public void handle(HttpExchange exchange) {
-        String sent = exchange.path();
-        String path = sent.startsWith(OLD_PREFIX) ? PREFIX + sent.substring(OLD_PREFIX.length()) : sent;
+        String requestPath = exchange.path();
+        String path = requestPath.startsWith(BETA_PREFIX)
+                ? PREFIX + requestPath.substring(BETA_PREFIX.length())
+                : requestPath;
         if (path.equals(OPEN_API) && exchange.method().equals("GET")) {
-            exchange.respond(200, "application/json", OpenApi.TEXT.getBytes(StandardCharsets.UTF_8), Map.of());
+            exchange.respond(200, "application/json", OpenApi.DOCUMENT.getBytes(StandardCharsets.UTF_8), Map.of());
             return;
         }
-        MethodDescriptor<?, ?> method = Target.ALL.get(path);
+        MethodDescriptor<?, ?> method = Route.METHODS.get(path);
         if (method == null) {
-            refuse(exchange, NOT_FOUND);
+            reject(exchange, NOT_FOUND);
         } else if (exchange.method().equals("POST") || exchange.wantsWebSocket()) {
             call(exchange, method);
         } else {
-            refuse(exchange, NOT_ALLOWED);
+            reject(exchange, NOT_ALLOWED);
         }
     }
 
     private void call(HttpExchange exchange, MethodDescriptor<?, ?> method) {
         RawHandler handler = handlers.get(method.getFullMethodName());
         if (handler == null) {
-            refuse(
+            reject(
                     exchange,
                     Status.UNIMPLEMENTED.withDescription("unknown method " + method.getBareMethodName()
                             + " for service " + method.getServiceName()));
@@ -96,19 +98,19 @@ public final class Gateway implements HttpHandler {
         String timeout = exchange.header("grpc-timeout");
         long nanos = timeout == null ? Long.MAX_VALUE : GrpcHeaders.parseTimeoutNanos(timeout);
         if (nanos == GrpcHeaders.MALFORMED_TIMEOUT) {
-            refuse(exchange, Status.INVALID_ARGUMENT.withDescription("invalid grpc-timeout: " + timeout));
+            reject(exchange, Status.INVALID_ARGUMENT.withDescription("invalid grpc-timeout: " + timeout));
             return;
         }
-        var target = new Target(method, handler, observer, maxMessageBytes, conversions);
+        var route = new Route(method, handler, observer, maxMessageBytes, conversionExecutor);
         exchange.open(http -> {
-            var call = new JsonCall(http, target, metadata(exchange));
+            var call = new JsonCall(http, route, metadata(exchange));
             if (authEnabled.getAsBoolean()) {
-                call.beginBeforeParsing();
+                call.startBeforeParsing();
             } else {
                 call.markAuthenticated();
             }
             if (timeout != null) {
-                call.endAfter(nanos);
+                call.setTimeout(nanos);
             }
             return call;
         });
@@ -118,13 +120,13 @@ public final class Gateway implements HttpHandler {
     private static Http2Headers metadata(HttpExchange exchange) {
         Http2Headers metadata = new DefaultHttp2Headers(false);
         exchange.eachHeader((name, value) -> {
-            if (name.startsWith(METADATA)) {
-                metadata.add(name.substring(METADATA.length()), value);
+            if (name.startsWith(METADATA_PREFIX)) {
+                metadata.add(name.substring(METADATA_PREFIX.length()), value);
             } else if (name.equals("authorization")) {
                 metadata.add(name, value);
             }
         });
-        String token = exchange.wantsWebSocket() ? socketToken(exchange.header("sec-websocket-protocol")) : null;
+        String token = exchange.wantsWebSocket() ? webSocketToken(exchange.header("sec-websocket-protocol")) : null;
         if (token != null) {
             metadata.set("authorization", BEARER + " " + token);
         }
@@ -132,13 +134,13 @@ public final class Gateway implements HttpHandler {
     }
 
     /** Browsers cannot set headers on a WebSocket, so they pass the token as a subprotocol: {@code Bearer, TOKEN}. */
-    private static @Nullable String socketToken(@Nullable String protocols) {
+    private static @Nullable String webSocketToken(@Nullable String protocols) {
         String[] names = protocols == null ? new String[0] : protocols.split(",", -1);
         return names.length == 2 && names[0].strip().equals(BEARER) ? names[1].strip() : null;
     }
 
-    private static void refuse(HttpExchange exchange, Status status) {
-        byte[] body = JsonOutput.errorBody(status).toString().getBytes(StandardCharsets.UTF_8);
-        exchange.respond(JsonOutput.httpStatus(status.getCode()), "application/json", body, Map.of());
+    private static void reject(HttpExchange exchange, Status status) {
+        byte[] body = JsonResponseWriter.errorBody(status).toString().getBytes(StandardCharsets.UTF_8);
+        exchange.respond(JsonResponseWriter.httpStatus(status.getCode()), "application/json", body, Map.of());
     }
 }

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server.gateway;
 
-import static dev.nightjar.server.gateway.JsonAnswer.PREFIX_BYTES;
+import static dev.nightjar.server.gateway.JsonResponseEncoder.PREFIX_BYTES;
 
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.RawCall;
@@ -27,103 +27,104 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Adapts an HTTP exchange with JSON bodies to the {@link RawCall} that gRPC handlers expect. {@link JsonInput} parses
- * the requests and {@link JsonOutput} writes the responses. Not thread-safe; confined to the event loop.
+ * Adapts an HTTP exchange with JSON bodies to the {@link RawCall} that gRPC handlers expect. {@link JsonRequestReader}
+ * parses the requests and {@link JsonResponseWriter} writes the responses. Not thread-safe; confined to the event loop.
  *
- * <p>The handler is started by the first request, or by the end of an empty body (but see {@link #beginBeforeParsing}):
+ * <p>The handler is started by the first request, or by the end of an empty body (but see {@link #startBeforeParsing}):
  *
  * <pre>
  *   AWAITED -- first request --> OPEN -- finish, failure, disconnect --> ENDED
  *   AWAITED -- malformed request, timeout, disconnect --> ENDED, without starting the handler
  * </pre>
  */
-final class JsonCall implements RawCall, HttpCall.Listener, JsonInput.Sink {
+final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Sink {
 
     private static final Logger LOG = LoggerFactory.getLogger(JsonCall.class);
 
     private static final Status CANCELLED = Status.CANCELLED.withDescription("context canceled");
-    private static final Status LATE = Status.DEADLINE_EXCEEDED.withDescription("context deadline exceeded");
-    private static final Status BROKEN = Status.INTERNAL.withDescription("the server failed on this call");
+    private static final Status DEADLINE_EXCEEDED =
+            Status.DEADLINE_EXCEEDED.withDescription("context deadline exceeded");
+    private static final Status INTERNAL_ERROR = Status.INTERNAL.withDescription("the server failed on this call");
 
     /** Returns offloaded conversions to the event loop; holds at most one request and one response chunk per call. */
     private static final TimeSlicedQueue COMPLETIONS = new TimeSlicedQueue();
 
     private enum State {
-        AWAITED,
+        NEW,
         OPEN,
         ENDED
     }
 
     private final HttpCall http;
-    private final Target target;
+    private final Route route;
     private final Http2Headers headers;
-    private final JsonInput input;
-    private final JsonOutput output;
+    private final JsonRequestReader reader;
+    private final JsonResponseWriter writer;
 
     /** Charges the last delivered request, which the handler may retain until it finishes the call. */
     private final RequestBudget.Reservation delivered;
 
     private final long startNanos = System.nanoTime();
 
-    private State state = State.AWAITED;
-    private boolean beginsEarly;
+    private State state = State.NEW;
+    private boolean startsEarly;
     private Listener listener = Listener.DEAF;
     private @Nullable Future<?> deadline;
 
-    JsonCall(HttpCall http, Target target, Http2Headers headers) {
+    JsonCall(HttpCall http, Route route, Http2Headers headers) {
         this.http = http;
-        this.target = target;
+        this.route = route;
         this.headers = headers;
-        input = new JsonInput(http, target, this::elsewhere, this);
-        output = new JsonOutput(http, target, this::elsewhere, this::onRoom);
+        reader = new JsonRequestReader(http, route, this::offload, this);
+        writer = new JsonResponseWriter(http, route, this::offload, this::onDrained);
         delivered = http.reserve(() -> fail(RequestBudget.TOO_MANY_BYTES));
         http.read();
     }
 
     /** Sets the deadline of the call, relative to now. */
-    void endAfter(long nanos) {
-        deadline = http.loop().schedule(() -> fail(LATE), nanos, TimeUnit.NANOSECONDS);
+    void setTimeout(long nanos) {
+        deadline = http.loop().schedule(() -> fail(DEADLINE_EXCEEDED), nanos, TimeUnit.NANOSECONDS);
     }
 
     /** Starts the handler on the first bytes of the body, so that it can reject the call before they are parsed. */
-    void beginBeforeParsing() {
-        beginsEarly = true;
+    void startBeforeParsing() {
+        startsEarly = true;
     }
 
-    // ---- HttpCall.Listener and JsonInput.Sink ----
+    // ---- HttpCall.Listener and JsonRequestReader.Sink ----
 
     @Override
-    public void onBody(ByteBuf piece) {
-        if (beginsEarly) {
-            begin();
+    public void onBody(ByteBuf chunk) {
+        if (startsEarly) {
+            startHandler();
         }
-        input.onBody(piece);
+        reader.onBody(chunk);
     }
 
     @Override
     public void onEnd() {
-        input.onEnd();
+        reader.onEnd();
     }
 
     @Override
     public void onInputFailed(Status status) {
-        if (input.isOpen()) {
+        if (reader.isOpen()) {
             fail(status);
         }
     }
 
     @Override
     public void onWritable() {
-        output.advance();
-        if (!output.isFull()) {
-            tell(Listener::onWritable);
+        writer.advance();
+        if (!writer.isFull()) {
+            notifyListener(Listener::onWritable);
         }
     }
 
     /** Called when the backlog of unconverted responses has drained. */
-    private void onRoom() {
+    private void onDrained() {
         if (isWritable()) {
-            tell(Listener::onWritable);
+            notifyListener(Listener::onWritable);
         }
     }
 
@@ -131,21 +132,21 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonInput.Sink {
     public void onClosed() {
         boolean open = state == State.OPEN;
         end(CANCELLED);
-        output.close();
+        writer.close();
         if (open) {
-            tell(ended -> ended.onCancel(CANCELLED));
+            notifyListener(ended -> ended.onCancel(CANCELLED));
         }
     }
 
     @Override
     public void onRequest(ByteBuf message) {
-        begin();
+        startHandler();
         try {
             if (state == State.OPEN && !delivered.tryRetain(message.readableBytes())) {
                 fail(RequestBudget.TOO_MANY_BYTES);
             } else if (state == State.OPEN) {
-                target.observer().messageReceived(target.name(), message.readableBytes());
-                tell(open -> open.onMessage(message));
+                route.observer().messageReceived(route.name(), message.readableBytes());
+                notifyListener(open -> open.onMessage(message));
             }
         } finally {
             message.release();
@@ -154,17 +155,17 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonInput.Sink {
 
     @Override
     public void onLastRequest() {
-        begin();
+        startHandler();
         if (state == State.OPEN) {
-            tell(Listener::onHalfClose);
+            notifyListener(Listener::onHalfClose);
         }
     }
 
-    private void begin() {
-        if (state == State.AWAITED) {
+    private void startHandler() {
+        if (state == State.NEW) {
             state = State.OPEN;
-            target.observer().callStarted(target.name());
-            guard(() -> listener = target.handler().start(this, headers));
+            route.observer().callStarted(route.name());
+            runGuarded(() -> listener = route.handler().start(this, headers));
         }
     }
 
@@ -173,49 +174,49 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonInput.Sink {
      * exception in either aborts the call.
      */
     @SuppressWarnings("ThreadPriorityCheck") // a scheduling hint that does not affect correctness
-    private void elsewhere(Supplier<Runnable> work) {
-        target.conversions().execute(() -> {
-            Runnable then = outcome(work);
-            COMPLETIONS.submit(http.loop(), () -> goOn(then));
+    private void offload(Supplier<Runnable> work) {
+        route.conversionExecutor().execute(() -> {
+            Runnable continuation = runConversion(work);
+            COMPLETIONS.submit(http.loop(), () -> runContinuation(continuation));
             Thread.yield(); // with few cores, a thread on the write path may be waiting for the CPU
         });
     }
 
-    private Runnable outcome(Supplier<Runnable> work) {
+    private Runnable runConversion(Supplier<Runnable> work) {
         try {
             return work.get();
         } catch (RuntimeException | Error e) {
-            return () -> giveUp(e);
+            return () -> abort(e);
         }
     }
 
-    private void goOn(Runnable then) {
+    private void runContinuation(Runnable continuation) {
         try {
-            then.run();
+            continuation.run();
         } catch (RuntimeException | Error e) {
-            giveUp(e);
+            abort(e);
         }
     }
 
-    private void giveUp(Throwable failure) {
-        LOG.error("{} failed", target.name(), failure);
-        input.endParsing();
-        output.close();
+    private void abort(Throwable failure) {
+        LOG.error("{} failed", route.name(), failure);
+        reader.endParsing();
+        writer.close();
         http.abort();
-        fail(BROKEN);
+        fail(INTERNAL_ERROR);
     }
 
-    private void tell(Consumer<Listener> event) {
-        guard(() -> event.accept(listener));
+    private void notifyListener(Consumer<Listener> event) {
+        runGuarded(() -> event.accept(listener));
     }
 
     /** Runs handler code, and fails the call if it throws. */
-    private void guard(Runnable task) {
+    private void runGuarded(Runnable task) {
         try {
             task.run();
         } catch (RuntimeException | Error e) {
-            LOG.error("{} failed", target.name(), e);
-            fail(listener.statusOf(e, BROKEN));
+            LOG.error("{} failed", route.name(), e);
+            fail(listener.statusOf(e, INTERNAL_ERROR));
         }
     }
 
@@ -228,7 +229,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonInput.Sink {
 
     @Override
     public void read(boolean enabled) {
-        input.read(enabled);
+        reader.read(enabled);
     }
 
     @Override
@@ -239,20 +240,20 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonInput.Sink {
     @Override
     public void sendPart(ByteBuf part, boolean first) {
         if (first) {
-            output.beginParts();
+            writer.beginParts();
         }
         send(part, first ? 1 : 0, first ? PREFIX_BYTES : 0);
     }
 
     @Override
     public @Nullable Consumer<ByteBuf> newMeter() {
-        return output.newMeter();
+        return writer.newMeter();
     }
 
     private void send(ByteBuf framed, int messages, int prefixBytes) {
         if (state == State.OPEN) {
-            target.observer().messagesSent(target.name(), messages, framed.readableBytes() - prefixBytes);
-            output.send(framed);
+            route.observer().messagesSent(route.name(), messages, framed.readableBytes() - prefixBytes);
+            writer.send(framed);
         } else {
             framed.release();
         }
@@ -263,8 +264,8 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonInput.Sink {
         delivered.release();
         if (state == State.OPEN) {
             int bytes = framedMessage.readableBytes() - PREFIX_BYTES;
-            target.observer().messagesSent(target.name(), 1, bytes);
-            output.reply(framedMessage);
+            route.observer().messagesSent(route.name(), 1, bytes);
+            writer.reply(framedMessage);
             end(Status.OK);
         } else {
             framedMessage.release();
@@ -280,7 +281,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonInput.Sink {
     private void finish(Status status) {
         if (state != State.ENDED) {
             end(status);
-            output.finish(status);
+            writer.finish(status);
         }
     }
 
@@ -289,13 +290,13 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonInput.Sink {
         boolean open = state == State.OPEN;
         finish(status);
         if (open) {
-            tell(ended -> ended.onCancel(status));
+            notifyListener(ended -> ended.onCancel(status));
         }
     }
 
     private void end(Status status) {
         if (state == State.OPEN) {
-            target.observer().callEnded(target.name(), status.getCode(), System.nanoTime() - startNanos);
+            route.observer().callEnded(route.name(), status.getCode(), System.nanoTime() - startNanos);
         }
         if (state != State.ENDED) {
             delivered.releaseWhenProcessed();
@@ -304,7 +305,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonInput.Sink {
         if (deadline != null) {
             deadline.cancel(false);
         }
-        input.close();
+        reader.close();
     }
 
     /** Returns null: as in etcd, client certificates do not authenticate gateway calls. */
@@ -315,12 +316,12 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonInput.Sink {
 
     @Override
     public boolean isWritable() {
-        return state == State.OPEN && !output.isFull() && http.isWritable();
+        return state == State.OPEN && !writer.isFull() && http.isWritable();
     }
 
     @Override
-    public void whenRoom(long expectedBytes, Runnable make) {
-        http.whenRoom(expectedBytes, () -> guard(make));
+    public void whenRoom(long expectedBytes, Runnable task) {
+        http.whenRoom(expectedBytes, () -> runGuarded(task));
     }
 
     @Override
@@ -365,7 +366,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonInput.Sink {
 
     @Override
     public long queuedBytes() {
-        return http.queuedBytes() + output.waitingBytes();
+        return http.queuedBytes() + writer.backlogBytes();
     }
 
     @Override

@@ -23,15 +23,15 @@ final class OpenApi {
     private static final String SCHEMAS = "#/components/schemas/";
 
     /** Generated on first use, which blocks an event loop for a few milliseconds. */
-    static final String TEXT = text();
+    static final String DOCUMENT = generate();
 
     private OpenApi() {}
 
-    private static String text() {
+    private static String generate() {
         Map<String, JsonObject> schemas = new TreeMap<>();
         schemas.put("Error", error());
         JsonObject paths = new JsonObject();
-        Target.ALL.forEach((path, method) -> paths.add(path, object("post", operation(path, method, schemas))));
+        Route.METHODS.forEach((path, method) -> paths.add(path, object("post", operation(path, method, schemas))));
         JsonObject info = new JsonObject();
         info.addProperty("title", "Nightjar JSON gateway");
         info.addProperty("version", "3.7");
@@ -39,13 +39,13 @@ final class OpenApi {
                 "description",
                 "Keys and values are base64-encoded. 64-bit integers are strings in responses, and strings or numbers in"
                         + " requests. Fields with default values are omitted.");
-        JsonObject all = new JsonObject();
-        schemas.forEach(all::add);
+        JsonObject components = new JsonObject();
+        schemas.forEach(components::add);
         JsonObject document = new JsonObject();
         document.addProperty("openapi", "3.1.0");
         document.add("info", info);
         document.add("paths", paths);
-        document.add("components", object("schemas", all));
+        document.add("components", object("schemas", components));
         return new GsonBuilder()
                         .setPrettyPrinting()
                         .disableHtmlEscaping()
@@ -62,25 +62,25 @@ final class OpenApi {
     private static JsonObject operation(String path, MethodDescriptor<?, ?> method, Map<String, JsonObject> schemas) {
         var schema = (ProtoMethodDescriptorSupplier) Objects.requireNonNull(method.getSchemaDescriptor());
         var descriptor = schema.getMethodDescriptor();
-        boolean manyRequests = !method.getType().clientSendsOneMessage();
-        boolean manyAnswers = !method.getType().serverSendsOneMessage();
-        JsonObject answer = reference(descriptor.getOutputType(), schemas);
+        boolean clientStreaming = !method.getType().clientSendsOneMessage();
+        boolean serverStreaming = !method.getType().serverSendsOneMessage();
+        JsonObject response = reference(descriptor.getOutputType(), schemas);
         JsonObject operation = new JsonObject();
         operation.addProperty("operationId", path.substring("/v3/".length()).replace('/', '_'));
         operation.addProperty("summary", method.getFullMethodName());
         operation.add(
                 "requestBody",
                 content(
-                        manyRequests ? "A stream of request objects" : "The request object",
+                        clientStreaming ? "A stream of request objects" : "The request object",
                         reference(descriptor.getInputType(), schemas)));
         JsonObject responses = new JsonObject();
         responses.add(
                 "200",
-                manyAnswers
-                        ? content("A stream of response objects, one per line", field("result", answer))
-                        : content("The response object", answer));
+                serverStreaming
+                        ? content("A stream of response objects, one per line", field("result", response))
+                        : content("The response object", response));
         JsonObject error = schema("Error");
-        responses.add("default", content("An error", manyAnswers ? field("error", error) : error));
+        responses.add("default", content("An error", serverStreaming ? field("error", error) : error));
         operation.add("responses", responses);
         return operation;
     }

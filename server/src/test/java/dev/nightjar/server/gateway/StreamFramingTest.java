@@ -197,8 +197,8 @@ class StreamFramingTest {
 
     private ByteString value() {
         int size = switch (random.nextInt(8)) {
-            case 0 -> JsonOutput.PIECE_BYTES - random.nextInt(60);
-            case 1 -> random.nextInt(3 * JsonOutput.PIECE_BYTES);
+            case 0 -> JsonResponseWriter.BATCH_BYTES - random.nextInt(60);
+            case 1 -> random.nextInt(3 * JsonResponseWriter.BATCH_BYTES);
             default -> random.nextInt(100);
         };
         return ByteString.copyFrom(new byte[size]);

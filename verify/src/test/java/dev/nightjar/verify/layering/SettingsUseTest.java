@@ -22,7 +22,7 @@ class SettingsUseTest {
     private static final String CONFIG = "dev.nightjar.server.config.";
 
     /** Shows all of them, which is no use of them. */
-    private static final String START_LINE = "dev.nightjar.launcher.StartLine";
+    private static final String START_LINE = "dev.nightjar.launcher.StartupConfigLog";
 
     /** What only the log shows; the help of their flags says that they have no effect. */
     private static final Set<String> SHOWN_ONLY = Set.of(

@@ -36,20 +36,20 @@ import org.slf4j.LoggerFactory;
 public final class CertificateMaker {
     private static final Logger LOG = LoggerFactory.getLogger(CertificateMaker.class);
 
-    private static final byte[] ECDSA_WITH_SHA256 = TlsDer.sequence(TlsDer.identifier("2a8648ce3d040302"));
-    private static final byte[] KEY_USAGE = TlsDer.identifier("551d0f");
-    private static final byte[] EXTENDED_KEY_USAGE = TlsDer.identifier("551d25");
-    private static final byte[] SERVER = TlsDer.identifier("2b06010505070301");
-    private static final byte[] ALTERNATIVE_NAMES = TlsDer.identifier("551d11");
+    private static final byte[] ECDSA_WITH_SHA256 = Der.sequence(Der.oid("2a8648ce3d040302"));
+    private static final byte[] KEY_USAGE = Der.oid("551d0f");
+    private static final byte[] EXTENDED_KEY_USAGE = Der.oid("551d25");
+    private static final byte[] SERVER_AUTH = Der.oid("2b06010505070301");
+    private static final byte[] ALTERNATIVE_NAMES = Der.oid("551d11");
 
     /** Key usage with only {@code digitalSignature} set: a bit string with seven unused bits. */
-    private static final byte[] SIGNS = {7, (byte) 0x80};
+    private static final byte[] DIGITAL_SIGNATURE = {7, (byte) 0x80};
 
     /** The first year that requires GeneralizedTime instead of UTCTime (RFC 5280, 4.1.2.5). */
-    private static final int LONG_YEAR = 2050;
+    private static final int FIRST_GENERALIZED_TIME_YEAR = 2050;
 
-    private static final DateTimeFormatter SHORT_TIME = DateTimeFormatter.ofPattern("yyMMddHHmmss'Z'");
-    private static final DateTimeFormatter LONG_TIME = DateTimeFormatter.ofPattern("yyyyMMddHHmmss'Z'");
+    private static final DateTimeFormatter UTC_TIME = DateTimeFormatter.ofPattern("yyMMddHHmmss'Z'");
+    private static final DateTimeFormatter GENERALIZED_TIME = DateTimeFormatter.ofPattern("yyyyMMddHHmmss'Z'");
 
     private CertificateMaker() {}
 
@@ -64,9 +64,9 @@ public final class CertificateMaker {
      * @param years the length of the validity period
      */
     public static Pair provide(Path directory, List<String> hosts, Instant now, int years) throws TlsFilesException {
-        Pair pair = new Pair(directory.resolve("cert.pem"), directory.resolve("key.pem"));
-        if (Files.exists(pair.certificate()) && Files.exists(pair.key())) {
-            return pair;
+        Pair files = new Pair(directory.resolve("cert.pem"), directory.resolve("key.pem"));
+        if (Files.exists(files.certificate()) && Files.exists(files.key())) {
+            return files;
         }
         ZonedDateTime from = now.atZone(ZoneOffset.UTC);
         ZonedDateTime until = from.plusDays(365L * years);
@@ -75,8 +75,8 @@ public final class CertificateMaker {
             generator.initialize(new ECGenParameterSpec("secp256r1"));
             KeyPair keys = generator.generateKeyPair();
             OwnerOnlyFiles.createDirectories(directory);
-            write(pair.key(), Pem.encode("PRIVATE KEY", keys.getPrivate().getEncoded()));
-            write(pair.certificate(), Pem.encode("CERTIFICATE", certificate(keys, hosts, from, until)));
+            write(files.key(), Pem.encode("PRIVATE KEY", keys.getPrivate().getEncoded()));
+            write(files.certificate(), Pem.encode("CERTIFICATE", certificate(keys, hosts, from, until)));
         } catch (IOException | GeneralSecurityException e) {
             throw new TlsFilesException("cannot generate a certificate in " + directory + ": " + e, e);
         }
@@ -85,7 +85,7 @@ public final class CertificateMaker {
                         "certificate-validity-bound-not-after",
                         until.toInstant().toString())
                 .log("automatically generate certificates");
-        return pair;
+        return files;
     }
 
     private static void write(Path file, String text) throws IOException {
@@ -98,50 +98,49 @@ public final class CertificateMaker {
 
     private static byte[] certificate(KeyPair keys, List<String> hosts, ZonedDateTime from, ZonedDateTime until)
             throws GeneralSecurityException {
-        byte[] self = new X500Principal("O=nightjar").getEncoded();
-        byte[] content = TlsDer.sequence(
-                TlsDer.value(TlsDer.PART, TlsDer.integer(BigInteger.TWO)), // version 3
-                TlsDer.integer(new BigInteger(127, new SecureRandom()).add(BigInteger.ONE)),
+        byte[] subject = new X500Principal("O=nightjar").getEncoded();
+        byte[] content = Der.sequence(
+                Der.value(Der.CONTEXT_TAG, Der.integer(BigInteger.TWO)), // version 3
+                Der.integer(new BigInteger(127, new SecureRandom()).add(BigInteger.ONE)),
                 ECDSA_WITH_SHA256,
-                self,
-                TlsDer.sequence(time(from), time(until)),
-                self,
+                subject,
+                Der.sequence(time(from), time(until)),
+                subject,
                 keys.getPublic().getEncoded(),
-                TlsDer.value(TlsDer.PART + 3, extensions(hosts)));
+                Der.value(Der.CONTEXT_TAG + 3, extensions(hosts)));
         Signature signature = Signature.getInstance("SHA256withECDSA");
         signature.initSign(keys.getPrivate());
         signature.update(content);
-        return TlsDer.sequence(content, ECDSA_WITH_SHA256, bits(signature.sign()));
+        return Der.sequence(content, ECDSA_WITH_SHA256, bitString(signature.sign()));
     }
 
     private static byte[] extensions(List<String> hosts) {
         List<byte[]> names = new ArrayList<>();
         for (String host : hosts) {
             try {
-                names.add(
-                        TlsDer.value(GeneralName.IP, InetAddress.ofLiteral(host).getAddress()));
+                names.add(Der.value(GeneralName.IP, InetAddress.ofLiteral(host).getAddress()));
             } catch (IllegalArgumentException e) {
-                names.add(TlsDer.value(GeneralName.DNS, host.getBytes(StandardCharsets.US_ASCII)));
+                names.add(Der.value(GeneralName.DNS, host.getBytes(StandardCharsets.US_ASCII)));
             }
         }
-        return TlsDer.sequence(
-                extension(KEY_USAGE, TlsDer.value(TlsDer.BIT_STRING, SIGNS)),
-                extension(EXTENDED_KEY_USAGE, TlsDer.sequence(SERVER)),
-                extension(ALTERNATIVE_NAMES, TlsDer.sequence(names.toArray(byte[][]::new))));
+        return Der.sequence(
+                extension(KEY_USAGE, Der.value(Der.BIT_STRING, DIGITAL_SIGNATURE)),
+                extension(EXTENDED_KEY_USAGE, Der.sequence(SERVER_AUTH)),
+                extension(ALTERNATIVE_NAMES, Der.sequence(names.toArray(byte[][]::new))));
     }
 
     private static byte[] extension(byte[] name, byte[] value) {
-        return TlsDer.sequence(name, TlsDer.value(TlsDer.OCTET_STRING, value));
+        return Der.sequence(name, Der.value(Der.OCTET_STRING, value));
     }
 
-    private static byte[] bits(byte[] bytes) {
-        return TlsDer.value(TlsDer.BIT_STRING, new byte[] {0}, bytes);
+    private static byte[] bitString(byte[] bytes) {
+        return Der.value(Der.BIT_STRING, new byte[] {0}, bytes);
     }
 
     private static byte[] time(ZonedDateTime time) {
-        boolean brief = time.getYear() < LONG_YEAR;
-        return TlsDer.value(
-                brief ? TlsDer.UTC_TIME : TlsDer.GENERALIZED_TIME,
-                (brief ? SHORT_TIME : LONG_TIME).format(time).getBytes(StandardCharsets.US_ASCII));
+        boolean utcTime = time.getYear() < FIRST_GENERALIZED_TIME_YEAR;
+        return Der.value(
+                utcTime ? Der.UTC_TIME : Der.GENERALIZED_TIME,
+                (utcTime ? UTC_TIME : GENERALIZED_TIME).format(time).getBytes(StandardCharsets.US_ASCII));
     }
 }

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 /** Reads and matches the common name and subject alternative names of certificates. */
 public final class CertificateNames {
     /** The session attribute that caches the common name, so that it is parsed once per connection. */
-    private static final String KNOWN = "nightjar.common-name";
+    private static final String COMMON_NAME_ATTRIBUTE = "nightjar.common-name";
 
     private CertificateNames() {}
 
@@ -34,12 +34,12 @@ public final class CertificateNames {
         if (session == null) {
             return null;
         }
-        if (session.getValue(KNOWN) instanceof String known) {
-            return known;
+        if (session.getValue(COMMON_NAME_ATTRIBUTE) instanceof String cached) {
+            return cached;
         }
         try {
             String name = commonName((X509Certificate) session.getPeerCertificates()[0]);
-            session.putValue(KNOWN, name);
+            session.putValue(COMMON_NAME_ATTRIBUTE, name);
             return name;
         } catch (SSLPeerUnverifiedException e) {
             return null;
@@ -69,15 +69,15 @@ public final class CertificateNames {
     static boolean isValidFor(X509Certificate certificate, String host) {
         InetAddress address = address(host);
         if (address != null) {
-            return addresses(certificate).stream().anyMatch(listed -> address.equals(address(listed)));
+            return ipAddresses(certificate).stream().anyMatch(listed -> address.equals(address(listed)));
         }
-        String asked = (host.endsWith(".") ? host.substring(0, host.length() - 1) : host).toLowerCase(Locale.ROOT);
-        String anyFirst = "*" + asked.substring(Math.max(0, asked.indexOf('.')));
-        return hosts(certificate).stream()
+        String normalized = (host.endsWith(".") ? host.substring(0, host.length() - 1) : host).toLowerCase(Locale.ROOT);
+        String wildcard = "*" + normalized.substring(Math.max(0, normalized.indexOf('.')));
+        return dnsNames(certificate).stream()
                 .map(listed -> listed.toLowerCase(Locale.ROOT))
                 .anyMatch(listed -> listed.equalsIgnoreCase(host)
-                        || listed.equals(asked)
-                        || (asked.indexOf('.') > 0 && listed.equals(anyFirst)));
+                        || listed.equals(normalized)
+                        || (normalized.indexOf('.') > 0 && listed.equals(wildcard)));
     }
 
     private static @Nullable InetAddress address(String text) {
@@ -88,11 +88,11 @@ public final class CertificateNames {
         }
     }
 
-    static List<String> hosts(X509Certificate certificate) {
+    static List<String> dnsNames(X509Certificate certificate) {
         return alternatives(certificate, GeneralName.DNS).map(GeneralName::text).toList();
     }
 
-    static List<String> addresses(X509Certificate certificate) {
+    static List<String> ipAddresses(X509Certificate certificate) {
         return alternatives(certificate, GeneralName.IP)
                 .map(GeneralName::value)
                 .filter(bytes -> bytes.length == 4 || bytes.length == 16)
@@ -127,12 +127,12 @@ public final class CertificateNames {
          * @throws IllegalArgumentException if the extension is malformed
          */
         static List<GeneralName> alternativeNames(X509Certificate certificate) {
-            return TlsDer.extension(certificate, ALTERNATIVE_NAMES).stream()
+            return Der.extension(certificate, ALTERNATIVE_NAMES).stream()
                     .map(GeneralName::of)
                     .toList();
         }
 
-        static GeneralName of(TlsDer.Element element) {
+        static GeneralName of(Der.Element element) {
             return new GeneralName(element.tag(), element.contents());
         }
 

@@ -206,7 +206,7 @@ final class ChainVerifier {
             throws CertificateException {
         // Certificates before version 3 have no basic constraints extension.
         int maxPathLength = isAnchor && issuer.getVersion() < 3 ? Integer.MAX_VALUE : issuer.getBasicConstraints();
-        if (maxPathLength < 0 || !maySignCertificates(issuer)) {
+        if (maxPathLength < 0 || !canSignCertificates(issuer)) {
             throw new CertificateException("x509: certificate is not authorized to sign other certificates");
         }
         if (intermediatesBelow > maxPathLength) {
@@ -214,10 +214,10 @@ final class ChainVerifier {
         }
     }
 
-    private static boolean maySignCertificates(X509Certificate issuer) {
+    private static boolean canSignCertificates(X509Certificate issuer) {
         boolean[] usage = issuer.getKeyUsage();
         if (usage == null) {
-            return !has(issuer, KEY_USAGE); // the JDK hides a malformed extension unless it is critical
+            return !hasExtension(issuer, KEY_USAGE); // the JDK hides a malformed extension unless it is critical
         }
         return usage[KEY_CERT_SIGN] || IntStream.range(0, usage.length).noneMatch(bit -> usage[bit]);
     }
@@ -282,7 +282,7 @@ final class ChainVerifier {
     private static void checkPurpose(X509Certificate certificate, Purpose purpose) throws CertificateException {
         List<String> allowed = certificate.getExtendedKeyUsage();
         boolean permitted = allowed == null
-                ? !has(certificate, EXTENDED_KEY_USAGE)
+                ? !hasExtension(certificate, EXTENDED_KEY_USAGE)
                 : allowed.isEmpty() || allowed.contains(purpose.oid) || allowed.contains(ANY_PURPOSE);
         if (!permitted) {
             throw new CertificateException("x509: certificate specifies an incompatible key usage");
@@ -292,7 +292,9 @@ final class ChainVerifier {
     /** Policies can invalidate only a path that has policy constraints or mappings. */
     private static void checkPolicies(List<X509Certificate> issued, X509Certificate anchor, Instant now)
             throws CertificateException {
-        if (issued.stream().noneMatch(member -> has(member, POLICY_CONSTRAINTS) || has(member, POLICY_MAPPINGS))) {
+        if (issued.stream()
+                .noneMatch(
+                        member -> hasExtension(member, POLICY_CONSTRAINTS) || hasExtension(member, POLICY_MAPPINGS))) {
             return;
         }
         try {
@@ -308,7 +310,7 @@ final class ChainVerifier {
         }
     }
 
-    private static boolean has(X509Certificate certificate, String extension) {
+    private static boolean hasExtension(X509Certificate certificate, String extension) {
         return certificate.getExtensionValue(extension) != null;
     }
 }

@@ -31,13 +31,13 @@ final class NameConstraints {
 
     private NameConstraints(X509Certificate issuer) throws CertificateException {
         boolean critical = issuer.getCriticalExtensionOIDs().contains(EXTENSION);
-        for (TlsDer.Element subtrees : TlsDer.extension(issuer, EXTENSION)) {
-            for (TlsDer.Element subtree : subtrees.children()) {
+        for (Der.Element subtrees : Der.extension(issuer, EXTENSION)) {
+            for (Der.Element subtree : subtrees.children()) {
                 GeneralName base = GeneralName.of(subtree.firstChild());
                 if (critical && !base.isSupported()) {
                     throw new CertificateException("x509: unhandled critical extension");
                 }
-                (subtrees.tag() == TlsDer.PART ? permitted : excluded).add(base);
+                (subtrees.tag() == Der.CONTEXT_TAG ? permitted : excluded).add(base);
             }
         }
     }

@@ -27,11 +27,11 @@ public final class OutgoingTls {
     private static final TlsConfig.Clients ANY_NAME = new TlsConfig.Clients(false, "", "", List.of(), List.of(), false);
 
     private final KeyManager[] keys;
-    private final TrustManager trusted;
+    private final TrustManager trustManager;
 
-    private OutgoingTls(KeyManager[] keys, TrustManager trusted) {
+    private OutgoingTls(KeyManager[] keys, TrustManager trustManager) {
         this.keys = keys;
-        this.trusted = trusted;
+        this.trustManager = trustManager;
     }
 
     /**
@@ -40,14 +40,16 @@ public final class OutgoingTls {
      * @param certificate the client certificate; empty for none
      * @param key the private key of the client certificate
      * @param authorities the trusted CAs; empty for those of the Java runtime
-     * @param trustsAnybody whether to accept any server certificate
+     * @param insecureSkipVerify whether to accept any server certificate
      */
-    public static OutgoingTls open(String certificate, String key, String authorities, boolean trustsAnybody)
+    public static OutgoingTls open(String certificate, String key, String authorities, boolean insecureSkipVerify)
             throws TlsFilesException {
         try {
             return new OutgoingTls(
                     certificate.isEmpty() ? new KeyManager[0] : keys(certificate, key),
-                    trustsAnybody ? InsecureTrustManagerFactory.INSTANCE.getTrustManagers()[0] : trusted(authorities));
+                    insecureSkipVerify
+                            ? InsecureTrustManagerFactory.INSTANCE.getTrustManagers()[0]
+                            : trustManager(authorities));
         } catch (IOException | GeneralSecurityException e) {
             throw new TlsFilesException("certificate or key cannot be used: " + e.getMessage(), e);
         }
@@ -55,24 +57,26 @@ public final class OutgoingTls {
 
     /** Returns the credentials for a gRPC channel. */
     public ChannelCredentials credentials() {
-        var builder = TlsChannelCredentials.newBuilder().trustManager(trusted);
+        var builder = TlsChannelCredentials.newBuilder().trustManager(trustManager);
         // The native provider fails on an empty list of key managers.
         return (keys.length == 0 ? builder : builder.keyManager(keys)).build();
     }
 
     private static KeyManager[] keys(String certificate, String key)
             throws TlsFilesException, IOException, GeneralSecurityException {
-        List<X509Certificate> chain = TlsFiles.readCertificates(certificate);
+        List<X509Certificate> chain = TlsContextFactory.readCertificates(certificate);
         KeyStore store = KeyStore.getInstance("PKCS12");
         store.load(null, null);
-        store.setKeyEntry("own", TlsFiles.readPrivateKey(key), PASSWORD, chain.toArray(new X509Certificate[0]));
+        store.setKeyEntry(
+                "own", TlsContextFactory.readPrivateKey(key), PASSWORD, chain.toArray(new X509Certificate[0]));
         KeyManagerFactory factory = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
         factory.init(store, PASSWORD);
         return factory.getKeyManagers();
     }
 
-    private static TrustManager trusted(String authorities) throws TlsFilesException, GeneralSecurityException {
-        List<X509Certificate> anchors = authorities.isEmpty() ? List.of() : TlsFiles.readCertificates(authorities);
-        return new CertificateCheck(anchors, Set.of(), ANY_NAME, "", InstantSource.system());
+    private static TrustManager trustManager(String authorities) throws TlsFilesException, GeneralSecurityException {
+        List<X509Certificate> anchors =
+                authorities.isEmpty() ? List.of() : TlsContextFactory.readCertificates(authorities);
+        return new CertificateTrustManager(anchors, Set.of(), ANY_NAME, "", InstantSource.system());
     }
 }

@@ -33,8 +33,8 @@ import org.jspecify.annotations.Nullable;
 public final class Pem {
     private static final Pattern BLOCK = Pattern.compile("-----BEGIN ([A-Z0-9 ]+)-----([^-]+)-----END \\1-----");
     private static final List<String> KEY_ALGORITHMS = List.of("RSA", "EC", "EdDSA");
-    private static final byte[] RSA_OID = TlsDer.identifier("2a864886f70d010101");
-    private static final byte[] EC_OID = TlsDer.identifier("2a8648ce3d0201");
+    private static final byte[] RSA_OID = Der.oid("2a864886f70d010101");
+    private static final byte[] EC_OID = Der.oid("2a8648ce3d0201");
 
     private record Block(String label, String base64) {
         byte[] der() {
@@ -137,23 +137,23 @@ public final class Pem {
     private static byte[] toPkcs8(Block block, @Nullable String defaultCurveOid) {
         byte[] key = block.der();
         return switch (block.label()) {
-            case "RSA PRIVATE KEY" -> pkcs8(TlsDer.sequence(RSA_OID, TlsDer.NULL), key);
-            case "EC PRIVATE KEY" -> pkcs8(TlsDer.sequence(EC_OID, curve(key, defaultCurveOid)), key);
+            case "RSA PRIVATE KEY" -> pkcs8(Der.sequence(RSA_OID, Der.NULL), key);
+            case "EC PRIVATE KEY" -> pkcs8(Der.sequence(EC_OID, curve(key, defaultCurveOid)), key);
             default -> key;
         };
     }
 
     private static byte[] pkcs8(byte[] algorithm, byte[] key) {
-        return TlsDer.sequence(TlsDer.integer(BigInteger.ZERO), algorithm, TlsDer.value(TlsDer.OCTET_STRING, key));
+        return Der.sequence(Der.integer(BigInteger.ZERO), algorithm, Der.value(Der.OCTET_STRING, key));
     }
 
     /** Returns the encoded curve OID of a SEC 1 key, where it is the optional element {@code [0]}. */
     private static byte[] curve(byte[] key, @Nullable String defaultCurveOid) {
-        return TlsDer.parse(key).children().stream()
-                .filter(element -> element.tag() == TlsDer.PART)
-                .map(TlsDer.Element::contents)
+        return Der.parse(key).children().stream()
+                .filter(element -> element.tag() == Der.CONTEXT_TAG)
+                .map(Der.Element::contents)
                 .findFirst()
-                .or(() -> Optional.ofNullable(defaultCurveOid).map(TlsDer::identifier))
+                .or(() -> Optional.ofNullable(defaultCurveOid).map(Der::oid))
                 .orElseThrow(() -> new IllegalArgumentException("the key names no curve"));
     }
 }

@@ -7,7 +7,7 @@ package dev.nightjar.server.security.tls;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.TlsConfig;
 import dev.nightjar.server.logging.RareLines;
-import dev.nightjar.server.security.tls.CertificateCheck.CertificateRefusedException;
+import dev.nightjar.server.security.tls.CertificateTrustManager.CertificateRejectedException;
 import dev.nightjar.wire.WireTls;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
@@ -43,41 +43,42 @@ public final class TlsEndpoint implements WireTls {
         CLIENT("rejected connection on client endpoint"),
         PEER("rejected connection on peer endpoint");
 
-        private final String refusal;
+        private final String rejectionMessage;
 
-        Side(String refusal) {
-            this.refusal = refusal;
+        Side(String rejectionMessage) {
+            this.rejectionMessage = rejectionMessage;
         }
     }
 
     /** A context and the version of the files it was built from. */
-    private record Current(List<?> state, SslContext context) {}
+    private record LoadedContext(List<?> version, SslContext context) {}
 
     @FunctionalInterface
-    private interface Reading {
-        SslContext of(TlsFiles files) throws TlsFilesException;
+    private interface ContextLoader {
+        SslContext of(TlsContextFactory factory) throws TlsFilesException;
     }
 
-    private final TlsFiles files;
-    private final Reading reading;
+    private final TlsContextFactory factory;
+    private final ContextLoader loader;
     private final Side side;
-    private final RareLines refusals = new RareLines(System::nanoTime);
+    private final RareLines rejectionLogLimiter = new RareLines(System::nanoTime);
 
     /** Whether certificate verification may block on DNS. */
-    private final boolean asksForNames;
+    private final boolean usesDns;
 
     private final Executor handshakes = newHandshakeExecutor();
 
     /** Written under this object's lock, which is held for the few milliseconds of a reload. */
-    private volatile Current current;
+    private volatile LoadedContext current;
 
-    private TlsEndpoint(TlsConfig config, Reading reading, Side side, InstantSource clock) throws TlsFilesException {
-        files = new TlsFiles(config, clock);
-        this.reading = reading;
-        asksForNames = config.clients().fromTheirAddress();
+    private TlsEndpoint(TlsConfig config, ContextLoader loader, Side side, InstantSource clock)
+            throws TlsFilesException {
+        factory = new TlsContextFactory(config, clock);
+        this.loader = loader;
+        usesDns = config.clients().fromTheirAddress();
         this.side = side;
-        List<?> state = files.version();
-        current = new Current(state, reading.of(files));
+        List<?> version = factory.version();
+        current = new LoadedContext(version, loader.of(factory));
     }
 
     /**
@@ -90,7 +91,7 @@ public final class TlsEndpoint implements WireTls {
     }
 
     static TlsEndpoint open(TlsConfig config, Side side, InstantSource clock) throws TlsFilesException {
-        return new TlsEndpoint(config, TlsFiles::read, side, clock);
+        return new TlsEndpoint(config, TlsContextFactory::serverContext, side, clock);
     }
 
     /**
@@ -101,7 +102,7 @@ public final class TlsEndpoint implements WireTls {
     public static TlsEndpoint openForCalls(ServerConfig.Links links) throws TlsFilesException {
         return new TlsEndpoint(
                 links.tls(),
-                files -> files.readForCalls(links.serverName(), WireTls.alpn()),
+                factory -> factory.clientContext(links.serverName(), WireTls.alpn()),
                 Side.PEER,
                 InstantSource.system());
     }
@@ -114,20 +115,20 @@ public final class TlsEndpoint implements WireTls {
     public static TlsEndpoint openForPages(ServerConfig.Links links) throws TlsFilesException {
         return new TlsEndpoint(
                 links.tls(),
-                files -> files.readForCalls(links.serverName(), ApplicationProtocolConfig.DISABLED),
+                factory -> factory.clientContext(links.serverName(), ApplicationProtocolConfig.DISABLED),
                 Side.PEER,
                 InstantSource.system());
     }
 
     @Override
     public SslContext context() {
-        Current known = current;
-        return files.version().equals(known.state()) ? known.context() : readAgain();
+        LoadedContext loaded = current;
+        return factory.version().equals(loaded.version()) ? loaded.context() : reload();
     }
 
     @Override
     public SslHandler handler(ByteBufAllocator alloc, SocketAddress client) {
-        return asksForNames && client instanceof InetSocketAddress inet
+        return usesDns && client instanceof InetSocketAddress inet
                 ? context().newHandler(alloc, inet.getAddress().getHostAddress(), inet.getPort(), handshakes)
                 : context().newHandler(alloc);
     }
@@ -145,20 +146,20 @@ public final class TlsEndpoint implements WireTls {
         return executor;
     }
 
-    private synchronized SslContext readAgain() {
+    private synchronized SslContext reload() {
         // Taken before the files are read, so that a concurrent change triggers another reload.
-        List<?> state = files.version();
+        List<?> version = factory.version();
         SslContext context = current.context();
-        if (!state.equals(current.state())) {
+        if (!version.equals(current.version())) {
             try {
-                context = reading.of(files);
+                context = loader.of(factory);
                 LOG.info("reloaded TLS files");
             } catch (TlsFilesException e) {
                 LOG.atWarn()
                         .addKeyValue("error", e.getMessage())
                         .log("failed to reload TLS files; keeping the previous ones");
             }
-            current = new Current(state, context);
+            current = new LoadedContext(version, context);
         }
         return context;
     }
@@ -166,22 +167,22 @@ public final class TlsEndpoint implements WireTls {
     @Override
     public void refused(SocketAddress client, String serverName, Throwable cause) {
         Throwable reason = cause;
-        while (reason.getCause() != null && !(reason instanceof CertificateRefusedException)) {
+        while (reason.getCause() != null && !(reason instanceof CertificateRejectedException)) {
             reason = reason.getCause();
         }
-        if (side == Side.PEER && !refusals.mayTell(host(client) + " " + reason.getMessage())) {
+        if (side == Side.PEER && !rejectionLogLimiter.mayTell(host(client) + " " + reason.getMessage())) {
             return; // peers retry several times per second
         }
         var line = LOG.atWarn().addKeyValue("remote-addr", text(client)).addKeyValue("server-name", serverName);
-        if (reason instanceof CertificateRefusedException refused) {
-            line = line.addKeyValue("ip-addresses", CertificateNames.addresses(refused.certificate()))
-                    .addKeyValue("dns-names", CertificateNames.hosts(refused.certificate()));
+        if (reason instanceof CertificateRejectedException refused) {
+            line = line.addKeyValue("ip-addresses", CertificateNames.ipAddresses(refused.certificate()))
+                    .addKeyValue("dns-names", CertificateNames.dnsNames(refused.certificate()));
         }
         // Netty's message contains the bytes received, which may include secrets.
         String error = reason instanceof NotSslRecordException
                 ? "tls: first record does not look like a TLS handshake"
                 : String.valueOf(reason.getMessage());
-        line.addKeyValue("error", error).log(side.refusal);
+        line.addKeyValue("error", error).log(side.rejectionMessage);
     }
 
     private static String text(SocketAddress client) {

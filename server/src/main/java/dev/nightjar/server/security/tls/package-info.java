@@ -7,8 +7,8 @@
  * {@code crypto/x509}.
  *
  * <p>Start with {@link dev.nightjar.server.security.tls.TlsEndpoint};
- * {@link dev.nightjar.server.security.tls.CertificateCheck} decides which certificates are accepted. Private keys never
- * appear in log lines, exceptions or {@code toString}.
+ * {@link dev.nightjar.server.security.tls.CertificateTrustManager} decides which certificates are accepted. Private
+ * keys never appear in log lines, exceptions or {@code toString}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.security.tls;

@@ -31,8 +31,8 @@ public final class Credentials {
      * @param authorization the first value of {@link #AUTHORIZATION_HEADER}, or null
      */
     public static @Nullable String token(@Nullable String token, @Nullable String authorization) {
-        String sent = token != null ? token : authorization;
-        return sent != null && sent.startsWith(SCHEME) ? sent.substring(SCHEME.length()) : sent;
+        String value = token != null ? token : authorization;
+        return value != null && value.startsWith(SCHEME) ? value.substring(SCHEME.length()) : value;
     }
 
     /** Returns a short hash that identifies a token in log lines without revealing it. */

@@ -21,22 +21,22 @@ import org.jspecify.annotations.Nullable;
  * rejects short secrets that etcd accepts.
  */
 enum JwtAlgorithm {
-    HS256(Family.SECRET, "HmacSHA256"),
-    HS384(Family.SECRET, "HmacSHA384"),
-    HS512(Family.SECRET, "HmacSHA512"),
-    RS256(Family.RSA, "SHA256withRSA"),
-    RS384(Family.RSA, "SHA384withRSA"),
-    RS512(Family.RSA, "SHA512withRSA"),
-    PS256(Family.RSA, "RSASSA-PSS", 256),
-    PS384(Family.RSA, "RSASSA-PSS", 384),
-    PS512(Family.RSA, "RSASSA-PSS", 512),
-    ES256(Family.P256, "SHA256withECDSAinP1363Format"),
-    ES384(Family.P384, "SHA384withECDSAinP1363Format"),
-    ES512(Family.P521, "SHA512withECDSAinP1363Format"),
-    EDDSA(Family.ED25519, "Ed25519");
+    HS256(KeyType.SECRET, "HmacSHA256"),
+    HS384(KeyType.SECRET, "HmacSHA384"),
+    HS512(KeyType.SECRET, "HmacSHA512"),
+    RS256(KeyType.RSA, "SHA256withRSA"),
+    RS384(KeyType.RSA, "SHA384withRSA"),
+    RS512(KeyType.RSA, "SHA512withRSA"),
+    PS256(KeyType.RSA, "RSASSA-PSS", 256),
+    PS384(KeyType.RSA, "RSASSA-PSS", 384),
+    PS512(KeyType.RSA, "RSASSA-PSS", 512),
+    ES256(KeyType.P256, "SHA256withECDSAinP1363Format"),
+    ES384(KeyType.P384, "SHA384withECDSAinP1363Format"),
+    ES512(KeyType.P521, "SHA512withECDSAinP1363Format"),
+    EDDSA(KeyType.ED25519, "Ed25519");
 
     /** The type of key that an algorithm requires. */
-    enum Family {
+    enum KeyType {
         SECRET("HMAC", 0, null),
         RSA("RSA", 0, null),
         P256("EC", 256, "2a8648ce3d030107"),
@@ -48,24 +48,24 @@ enum JwtAlgorithm {
         final int curveBits;
         final @Nullable String curveOid;
 
-        Family(String keyAlgorithm, int curveBits, @Nullable String curveOid) {
+        KeyType(String keyAlgorithm, int curveBits, @Nullable String curveOid) {
             this.keyAlgorithm = keyAlgorithm;
             this.curveBits = curveBits;
             this.curveOid = curveOid;
         }
     }
 
-    private final Family family;
+    private final KeyType keyType;
     private final String jdkName;
     /** The digest size of a PSS signature; 0 for other algorithms. */
     private final int pssBits;
 
-    JwtAlgorithm(Family family, String jdkName) {
-        this(family, jdkName, 0);
+    JwtAlgorithm(KeyType keyType, String jdkName) {
+        this(keyType, jdkName, 0);
     }
 
-    JwtAlgorithm(Family family, String jdkName, int pssBits) {
-        this.family = family;
+    JwtAlgorithm(KeyType keyType, String jdkName, int pssBits) {
+        this.keyType = keyType;
         this.jdkName = jdkName;
         this.pssBits = pssBits;
     }
@@ -85,12 +85,12 @@ enum JwtAlgorithm {
         return this == EDDSA ? "EdDSA" : name();
     }
 
-    Family family() {
-        return family;
+    KeyType keyType() {
+        return keyType;
     }
 
     byte[] sign(Key key, byte[] input) throws GeneralSecurityException {
-        if (family == Family.SECRET) {
+        if (keyType == KeyType.SECRET) {
             Mac mac = Mac.getInstance(jdkName);
             mac.init(key);
             return mac.doFinal(input);
@@ -101,15 +101,15 @@ enum JwtAlgorithm {
         return signature.sign();
     }
 
-    boolean verify(Key key, byte[] input, byte[] signed) throws GeneralSecurityException {
-        if (family == Family.SECRET) {
-            return MessageDigest.isEqual(sign(key, input), signed);
+    boolean verify(Key key, byte[] input, byte[] signatureBytes) throws GeneralSecurityException {
+        if (keyType == KeyType.SECRET) {
+            return MessageDigest.isEqual(sign(key, input), signatureBytes);
         }
         Signature signature = signature();
         signature.initVerify((PublicKey) key);
         signature.update(input);
         try {
-            return signature.verify(signed);
+            return signature.verify(signatureBytes);
         } catch (SignatureException e) {
             return false; // malformed signature
         }

@@ -6,7 +6,7 @@ package dev.nightjar.server.security.token;
 
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.security.tls.Pem;
-import dev.nightjar.server.security.token.JwtAlgorithm.Family;
+import dev.nightjar.server.security.token.JwtAlgorithm.KeyType;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.nio.file.Files;
@@ -46,35 +46,35 @@ final class JwtKeys {
     private final JwtAlgorithm algorithm;
     private final byte[] publicFile;
     private final byte[] privateFile;
-    private final @Nullable Key signing;
-    private final Key verifying;
+    private final @Nullable Key signingKey;
+    private final Key verificationKey;
 
     private JwtKeys(JwtAlgorithm algorithm, byte[] publicFile, byte[] privateFile)
             throws ConfigException, GeneralSecurityException {
         this.algorithm = algorithm;
         this.publicFile = publicFile;
         this.privateFile = privateFile;
-        boolean secret = algorithm.family() == JwtAlgorithm.Family.SECRET;
+        boolean secret = algorithm.keyType() == JwtAlgorithm.KeyType.SECRET;
         if (privateFile.length == 0 && (secret || publicFile.length == 0)) {
             throw new ConfigException("auth: missing key data");
         }
         if (secret) {
-            this.signing = new SecretKeySpec(privateFile, algorithm.name());
-            this.verifying = signing;
+            this.signingKey = new SecretKeySpec(privateFile, algorithm.name());
+            this.verificationKey = signingKey;
             return;
         }
-        PrivateKey own = privateFile.length == 0 ? null : parsePrivateKey(algorithm.family(), privateFile);
-        this.signing = own;
-        if (own == null) {
-            this.verifying = parsePublicKey(algorithm.family(), publicFile);
+        PrivateKey privateKey = privateFile.length == 0 ? null : parsePrivateKey(algorithm.keyType(), privateFile);
+        this.signingKey = privateKey;
+        if (privateKey == null) {
+            this.verificationKey = parsePublicKey(algorithm.keyType(), publicFile);
         } else if (publicFile.length == 0) {
-            this.verifying = derivePublicKey(algorithm, own);
+            this.verificationKey = derivePublicKey(algorithm, privateKey);
         } else {
-            PublicKey given = parsePublicKey(algorithm.family(), publicFile);
-            if (!isKeyPair(algorithm, own, given)) {
+            PublicKey publicKey = parsePublicKey(algorithm.keyType(), publicFile);
+            if (!isKeyPair(algorithm, privateKey, publicKey)) {
                 throw new ConfigException("auth: public and private keys don't match");
             }
-            this.verifying = given;
+            this.verificationKey = publicKey;
         }
     }
 
@@ -112,15 +112,15 @@ final class JwtKeys {
 
     /** Returns whether a signing key is configured. */
     boolean canSign() {
-        return signing != null;
+        return signingKey != null;
     }
 
     byte[] sign(byte[] input) {
-        if (signing == null) {
+        if (signingKey == null) {
             throw new IllegalStateException("no signing key is configured");
         }
         try {
-            return algorithm.sign(signing, input);
+            return algorithm.sign(signingKey, input);
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException("signing failed with a validated key", e);
         }
@@ -128,25 +128,25 @@ final class JwtKeys {
 
     boolean verify(byte[] input, byte[] signature) {
         try {
-            return algorithm.verify(verifying, input, signature);
+            return algorithm.verify(verificationKey, input, signature);
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException("verification failed with a validated key", e);
         }
     }
 
-    static PrivateKey parsePrivateKey(Family family, byte[] pem) throws GeneralSecurityException {
-        return (PrivateKey) checkType(family, Pem.privateKey(pem, family.curveOid));
+    static PrivateKey parsePrivateKey(KeyType keyType, byte[] pem) throws GeneralSecurityException {
+        return (PrivateKey) checkType(keyType, Pem.privateKey(pem, keyType.curveOid));
     }
 
-    static PublicKey parsePublicKey(Family family, byte[] pem) throws GeneralSecurityException {
-        return (PublicKey) checkType(family, Pem.publicKey(pem));
+    static PublicKey parsePublicKey(KeyType keyType, byte[] pem) throws GeneralSecurityException {
+        return (PublicKey) checkType(keyType, Pem.publicKey(pem));
     }
 
-    private static Key checkType(Family family, Key key) throws GeneralSecurityException {
-        if (key instanceof ECKey ec && ec.getParams().getOrder().bitLength() != family.curveBits) {
+    private static Key checkType(KeyType keyType, Key key) throws GeneralSecurityException {
+        if (key instanceof ECKey ec && ec.getParams().getOrder().bitLength() != keyType.curveBits) {
             throw new InvalidKeyException("wrong curve");
         }
-        return KeyFactory.getInstance(family.keyAlgorithm).translateKey(key); // rejects keys of other algorithms
+        return KeyFactory.getInstance(keyType.keyAlgorithm).translateKey(key); // rejects keys of other algorithms
     }
 
     /** Derives the public key, because etcd accepts a private key alone. The JDK has no API for this. */
@@ -155,9 +155,10 @@ final class JwtKeys {
             case RSAPrivateCrtKey rsa ->
                 KeyFactory.getInstance("RSA")
                         .generatePublic(new RSAPublicKeySpec(rsa.getModulus(), rsa.getPublicExponent()));
-            case ECPrivateKey ec -> ofCurve(algorithm, ec);
+            case ECPrivateKey ec -> deriveEcPublicKey(algorithm, ec);
             case EdECPrivateKey ed ->
-                ofEdwards(ed.getBytes().orElseThrow(() -> new InvalidKeyException("key is not extractable")));
+                deriveEd25519PublicKey(
+                        ed.getBytes().orElseThrow(() -> new InvalidKeyException("key is not extractable")));
             default -> throw new InvalidKeyException("cannot derive the public key");
         };
     }
@@ -171,7 +172,8 @@ final class JwtKeys {
      * The public key is the private scalar times the generator. ECDH with the generator as the peer's key yields its x
      * coordinate; y is one of two square roots, and a test signature selects the right one.
      */
-    private static PublicKey ofCurve(JwtAlgorithm algorithm, ECPrivateKey key) throws GeneralSecurityException {
+    private static PublicKey deriveEcPublicKey(JwtAlgorithm algorithm, ECPrivateKey key)
+            throws GeneralSecurityException {
         ECParameterSpec curve = key.getParams();
         KeyFactory factory = KeyFactory.getInstance("EC");
         KeyAgreement agreement = KeyAgreement.getInstance("ECDH");
@@ -186,14 +188,14 @@ final class JwtKeys {
                 .mod(prime);
         // The primes of all three curves are 3 mod 4, so a square root is the power (p + 1) / 4.
         BigInteger y = square.modPow(prime.add(BigInteger.ONE).shiftRight(2), prime);
-        PublicKey one = factory.generatePublic(new ECPublicKeySpec(new ECPoint(x, y), curve));
-        return isKeyPair(algorithm, key, one)
-                ? one
+        PublicKey candidate = factory.generatePublic(new ECPublicKeySpec(new ECPoint(x, y), curve));
+        return isKeyPair(algorithm, key, candidate)
+                ? candidate
                 : factory.generatePublic(new ECPublicKeySpec(new ECPoint(x, prime.subtract(y)), curve));
     }
 
     /** An Ed25519 private key is the seed of its pair, so replaying it as the random source regenerates the pair. */
-    private static PublicKey ofEdwards(byte[] seed) throws GeneralSecurityException {
+    private static PublicKey deriveEd25519PublicKey(byte[] seed) throws GeneralSecurityException {
         KeyPairGenerator generator = KeyPairGenerator.getInstance("Ed25519");
         generator.initialize(NamedParameterSpec.ED25519, new SecureRandom() {
             @Override

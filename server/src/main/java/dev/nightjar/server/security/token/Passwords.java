@@ -37,9 +37,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class Passwords {
     /** Bcrypt ignores further bytes. */
-    static final int MOST_BYTES = 72;
+    static final int MAX_PASSWORD_BYTES = 72;
 
-    private static final int MAX_LOGGED_NAME = 256;
+    private static final int MAX_LOGGED_NAME_LENGTH = 256;
 
     private static final Logger LOG = LoggerFactory.getLogger(Passwords.class);
 
@@ -61,15 +61,15 @@ public final class Passwords {
     }
 
     /** Replaces the request's password with its hash. A {@code no_password} user gets no hash. */
-    public void hash(AuthUserAddRequest request, Consumer<AuthUserAddRequest> next, Consumer<ApiError> refused) {
-        AuthUserAddRequest.Builder ready = request.toBuilder().clearPassword().clearHashedPassword();
+    public void hash(AuthUserAddRequest request, Consumer<AuthUserAddRequest> onSuccess, Consumer<ApiError> onError) {
+        AuthUserAddRequest.Builder hashed = request.toBuilder().clearPassword().clearHashedPassword();
         if (request.getOptions().getNoPassword()) {
-            next.accept(ready.build());
+            onSuccess.accept(hashed.build());
         } else {
             hash(
                     request.getPassword(),
-                    hash -> next.accept(ready.setHashedPassword(hash).build()),
-                    refused);
+                    hash -> onSuccess.accept(hashed.setHashedPassword(hash).build()),
+                    onError);
         }
     }
 
@@ -79,27 +79,27 @@ public final class Passwords {
      */
     public void hash(
             AuthUserChangePasswordRequest request,
-            Consumer<AuthUserChangePasswordRequest> next,
-            Consumer<ApiError> refused) {
+            Consumer<AuthUserChangePasswordRequest> onSuccess,
+            Consumer<ApiError> onError) {
         if (request.getPassword().isEmpty()) {
-            next.accept(request);
+            onSuccess.accept(request);
         } else {
-            AuthUserChangePasswordRequest.Builder ready = request.toBuilder().clearPassword();
+            AuthUserChangePasswordRequest.Builder hashed = request.toBuilder().clearPassword();
             hash(
                     request.getPassword(),
-                    hash -> next.accept(ready.setHashedPassword(hash).build()),
-                    refused);
+                    hash -> onSuccess.accept(hashed.setHashedPassword(hash).build()),
+                    onError);
         }
     }
 
-    private void hash(String password, Consumer<String> next, Consumer<ApiError> refused) {
+    private void hash(String password, Consumer<String> onSuccess, Consumer<ApiError> onError) {
         byte[] bytes = password.getBytes(UTF_8);
-        if (bytes.length > MOST_BYTES) {
-            refused.accept(ApiError.PASSWORD_TOO_LONG);
+        if (bytes.length > MAX_PASSWORD_BYTES) {
+            onError.accept(ApiError.PASSWORD_TOO_LONG);
         } else {
-            work(
-                    () -> next.accept(Base64.getEncoder().encodeToString(Bcrypt.hash(cost, random.get(), bytes))),
-                    refused);
+            submit(
+                    () -> onSuccess.accept(Base64.getEncoder().encodeToString(Bcrypt.hash(cost, random.get(), bytes))),
+                    onError);
         }
     }
 
@@ -109,12 +109,12 @@ public final class Passwords {
      */
     public static AuthenticateRequest trim(AuthView view, AuthenticateRequest request) {
         String name = request.getName();
-        boolean known = view.passwordHash(name) != null;
+        boolean userExists = view.passwordHash(name) != null;
         // No user has the empty name, whereas a prefix of a long name could belong to one.
         return AuthenticateRequest.newBuilder()
-                .setName(known || name.length() <= MAX_LOGGED_NAME ? name : "")
+                .setName(userExists || name.length() <= MAX_LOGGED_NAME_LENGTH ? name : "")
                 .setPassword(request.getPassword()
-                        .substring(0, Math.min(request.getPassword().length(), MOST_BYTES + 1)))
+                        .substring(0, Math.min(request.getPassword().length(), MAX_PASSWORD_BYTES + 1)))
                 .build();
     }
 
@@ -122,43 +122,43 @@ public final class Passwords {
      * Verifies a password against the user's hash in {@code view}. If the password changes before the login is applied,
      * it must be verified again.
      *
-     * @param givenUp whether the call was cancelled; if so, the work is skipped and no callback runs
+     * @param cancelled whether the call was cancelled; if so, the work is skipped and no callback runs
      */
     public void check(
             AuthView view,
             AuthenticateRequest request,
-            BooleanSupplier givenUp,
-            Runnable next,
-            Consumer<ApiError> refused) {
+            BooleanSupplier cancelled,
+            Runnable onSuccess,
+            Consumer<ApiError> onError) {
         String user = request.getName();
         if (!view.enabled()) {
-            refused.accept(ApiError.AUTH_NOT_ENABLED);
-        } else if (view.isWithoutPassword(user)) {
-            refused.accept(ApiError.NO_PASSWORD_USER);
+            onError.accept(ApiError.AUTH_NOT_ENABLED);
+        } else if (view.isNoPasswordUser(user)) {
+            onError.accept(ApiError.NO_PASSWORD_USER);
         } else {
             byte[] stored = view.passwordHash(user);
             byte[] hash = stored == null ? new byte[0] : stored;
-            work(
+            submit(
                     () -> {
-                        if (givenUp.getAsBoolean()) {
+                        if (cancelled.getAsBoolean()) {
                             return;
                         }
                         if (Bcrypt.matches(cost, request.getPassword().getBytes(UTF_8), hash)) {
-                            next.run();
+                            onSuccess.run();
                         } else {
                             LOG.atInfo().addKeyValue("user-name", user).log("invalid password");
-                            refused.accept(ApiError.AUTH_FAILED);
+                            onError.accept(ApiError.AUTH_FAILED);
                         }
                     },
-                    refused);
+                    onError);
         }
     }
 
-    private void work(Runnable task, Consumer<ApiError> refused) {
+    private void submit(Runnable task, Consumer<ApiError> onError) {
         try {
             workers.execute(task);
         } catch (RejectedExecutionException e) {
-            refused.accept(ApiError.TOO_MANY_REQUESTS);
+            onError.accept(ApiError.TOO_MANY_REQUESTS);
         }
     }
 

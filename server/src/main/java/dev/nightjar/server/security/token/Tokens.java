@@ -29,7 +29,8 @@ import org.jspecify.annotations.Nullable;
  *   <li>The receiving member calls {@link #issue} and returns the result to the client.
  * </ol>
  */
-public sealed interface Tokens extends LoginObserver permits SimpleTokens, JwtTokens, Tokens.NoTokens {
+public sealed interface Tokens extends LoginObserver
+        permits SimpleTokenProvider, JwtTokenProvider, Tokens.NopTokenProvider {
     /** Creates the provider selected by {@code --auth-token}. */
     static Tokens open(
             ServerConfig.Auth settings, Supplier<SecureRandom> random, LongSupplier nanoTime, InstantSource clock)
@@ -39,14 +40,14 @@ public sealed interface Tokens extends LoginObserver permits SimpleTokens, JwtTo
         for (int i = 1; i < parts.length; i++) {
             String[] pair = parts[i].split("=", -1);
             if (pair.length != 2 || options.put(pair[0], pair[1]) != null) {
-                throw JwtTokens.invalidOptions("invalid token option");
+                throw JwtTokenProvider.invalidOptions("invalid token option");
             }
         }
         return switch (parts[0]) {
-            case "simple" -> new SimpleTokens(random, nanoTime, settings.simpleTokenTtl());
-            case "jwt" -> new JwtTokens(options, clock);
-            case "" -> new NoTokens();
-            default -> throw JwtTokens.invalidOptions("unknown token type");
+            case "simple" -> new SimpleTokenProvider(random, nanoTime, settings.simpleTokenTtl());
+            case "jwt" -> new JwtTokenProvider(options, clock);
+            case "" -> new NopTokenProvider();
+            default -> throw JwtTokenProvider.invalidOptions("unknown token type");
         };
     }
 
@@ -61,9 +62,9 @@ public sealed interface Tokens extends LoginObserver permits SimpleTokens, JwtTo
      * Returns the token for the client. Signing may take a millisecond or two.
      *
      * @param authRevision the auth revision at which the password was verified
-     * @param logged the token passed to {@link #loggedIn}
+     * @param replicatedToken the token passed to {@link #loggedIn}
      */
-    String issue(String user, long authRevision, String logged);
+    String issue(String user, long authRevision, String replicatedToken);
 
     /**
      * Returns the caller that a token identifies, or null if the token is invalid or expired.
@@ -84,7 +85,7 @@ public sealed interface Tokens extends LoginObserver permits SimpleTokens, JwtTo
     /**
      * Rejects all logins. Selected by an empty {@code --auth-token}, for clusters that use only client certificates.
      */
-    static final class NoTokens implements Tokens {
+    static final class NopTokenProvider implements Tokens {
         @Override
         public ApiError refusal() {
             return ApiError.AUTH_FAILED;
@@ -96,7 +97,7 @@ public sealed interface Tokens extends LoginObserver permits SimpleTokens, JwtTo
         }
 
         @Override
-        public String issue(String user, long authRevision, String logged) {
+        public String issue(String user, long authRevision, String replicatedToken) {
             throw new IllegalStateException("token authentication is disabled");
         }
 

@@ -46,11 +46,11 @@ public final class Certificates {
     }
 
     /** Issues a certificate for one IP address or DNS name. */
-    public static X509Bundle of(X509Bundle authority, String place) throws Exception {
+    public static X509Bundle of(X509Bundle authority, String host) throws Exception {
         CertificateBuilder builder =
-                new CertificateBuilder().subject("CN=" + place).ecp256();
-        boolean isAddress = Character.isDigit(place.charAt(0));
-        return (isAddress ? builder.addSanIpAddress(place) : builder.addSanDnsName(place)).buildIssuedBy(authority);
+                new CertificateBuilder().subject("CN=" + host).ecp256();
+        boolean isAddress = Character.isDigit(host.charAt(0));
+        return (isAddress ? builder.addSanIpAddress(host) : builder.addSanDnsName(host)).buildIssuedBy(authority);
     }
 
     static CertificateBuilder serverBuilder() {
@@ -94,19 +94,19 @@ public final class Certificates {
 
     /** Returns a DER-encoded CRL with a dummy signature, which the server does not verify. */
     public static byte[] revoking(X509Certificate... certificates) {
-        byte[] algorithm = TlsDer.sequence(TlsDer.identifier("2a8648ce3d040302"));
-        byte[] time = TlsDer.value(TlsDer.UTC_TIME, "250101000000Z".getBytes(StandardCharsets.US_ASCII));
+        byte[] algorithm = Der.sequence(Der.oid("2a8648ce3d040302"));
+        byte[] time = Der.value(Der.UTC_TIME, "250101000000Z".getBytes(StandardCharsets.US_ASCII));
         byte[][] entries = new byte[certificates.length][];
         for (int i = 0; i < entries.length; i++) {
-            entries[i] = TlsDer.sequence(TlsDer.integer(certificates[i].getSerialNumber()), time);
+            entries[i] = Der.sequence(Der.integer(certificates[i].getSerialNumber()), time);
         }
-        byte[] content = TlsDer.sequence(
-                TlsDer.integer(BigInteger.ONE),
+        byte[] content = Der.sequence(
+                Der.integer(BigInteger.ONE),
                 algorithm,
                 certificates[0].getIssuerX500Principal().getEncoded(),
                 time,
-                TlsDer.sequence(entries));
-        return TlsDer.sequence(content, algorithm, TlsDer.value(TlsDer.BIT_STRING, new byte[] {0, 1}));
+                Der.sequence(entries));
+        return Der.sequence(content, algorithm, Der.value(Der.BIT_STRING, new byte[] {0, 1}));
     }
 
     /** Creates a client context that trusts the CA and presents the certificate, if not null. */
@@ -116,13 +116,13 @@ public final class Certificates {
         trusted.setCertificateEntry("authority", authority);
         TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
         trust.init(trusted);
-        KeyStore own = KeyStore.getInstance("PKCS12");
-        own.load(null, null);
+        KeyStore keyStore = KeyStore.getInstance("PKCS12");
+        keyStore.load(null, null);
         if (client != null) {
-            own.setKeyEntry("client", client.getKeyPair().getPrivate(), PASSWORD, client.getCertificatePath());
+            keyStore.setKeyEntry("client", client.getKeyPair().getPrivate(), PASSWORD, client.getCertificatePath());
         }
         KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-        keys.init(own, PASSWORD);
+        keys.init(keyStore, PASSWORD);
         SSLContext context = SSLContext.getInstance("TLS");
         context.init(keys.getKeyManagers(), trust.getTrustManagers(), null);
         return context;

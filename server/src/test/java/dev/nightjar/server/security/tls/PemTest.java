@@ -22,22 +22,22 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 final class PemTest {
-    private static KeyPair elliptic(String curve) throws Exception {
+    private static KeyPair ecKeyPair(String curve) throws Exception {
         KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
         generator.initialize(new ECGenParameterSpec(curve));
         return generator.generateKeyPair();
     }
 
-    private static PrivateKey read(String form, byte[] key) throws GeneralSecurityException {
-        String pem = "leading text\n" + Pem.encode(form, key) + "trailing text";
+    private static PrivateKey read(String label, byte[] key) throws GeneralSecurityException {
+        String pem = "leading text\n" + Pem.encode(label, key) + "trailing text";
         return Pem.privateKey(pem.getBytes(StandardCharsets.US_ASCII), null);
     }
 
     @Test
     void pkcs8_key_is_parsed() throws Exception {
-        for (String kind : new String[] {"RSA", "EC", "Ed25519"}) {
+        for (String algorithm : new String[] {"RSA", "EC", "Ed25519"}) {
             PrivateKey key =
-                    KeyPairGenerator.getInstance(kind).generateKeyPair().getPrivate();
+                    KeyPairGenerator.getInstance(algorithm).generateKeyPair().getPrivate();
             assertThat(read("PRIVATE KEY", key.getEncoded())).isEqualTo(key);
         }
     }
@@ -46,33 +46,33 @@ final class PemTest {
     void pkcs1_rsa_key_is_parsed() throws Exception {
         var key = (RSAPrivateCrtKey)
                 KeyPairGenerator.getInstance("RSA").generateKeyPair().getPrivate();
-        byte[] old = TlsDer.sequence(
-                TlsDer.integer(BigInteger.ZERO),
-                TlsDer.integer(key.getModulus()),
-                TlsDer.integer(key.getPublicExponent()),
-                TlsDer.integer(key.getPrivateExponent()),
-                TlsDer.integer(key.getPrimeP()),
-                TlsDer.integer(key.getPrimeQ()),
-                TlsDer.integer(key.getPrimeExponentP()),
-                TlsDer.integer(key.getPrimeExponentQ()),
-                TlsDer.integer(key.getCrtCoefficient()));
-        assertThat(read("RSA PRIVATE KEY", old)).isEqualTo(key);
+        byte[] encoded = Der.sequence(
+                Der.integer(BigInteger.ZERO),
+                Der.integer(key.getModulus()),
+                Der.integer(key.getPublicExponent()),
+                Der.integer(key.getPrivateExponent()),
+                Der.integer(key.getPrimeP()),
+                Der.integer(key.getPrimeQ()),
+                Der.integer(key.getPrimeExponentP()),
+                Der.integer(key.getPrimeExponentQ()),
+                Der.integer(key.getCrtCoefficient()));
+        assertThat(read("RSA PRIVATE KEY", encoded)).isEqualTo(key);
     }
 
     @ParameterizedTest
     @CsvSource({"secp256r1, 2a8648ce3d030107, 32", "secp384r1, 2b81040022, 48", "secp521r1, 2b81040023, 66"})
     void sec1_ec_key_is_parsed(String curve, String identifier, int bytes) throws Exception {
-        KeyPair pair = elliptic(curve);
+        KeyPair pair = ecKeyPair(curve);
         BigInteger secret = ((ECPrivateKey) pair.getPrivate()).getS();
         byte[] number = new byte[bytes];
         byte[] shortest = secret.toByteArray();
         int zeros = shortest.length > bytes ? 1 : 0;
         System.arraycopy(shortest, zeros, number, bytes - shortest.length + zeros, shortest.length - zeros);
-        byte[] old = TlsDer.sequence(
-                TlsDer.integer(BigInteger.ONE),
-                TlsDer.value(TlsDer.OCTET_STRING, number),
-                TlsDer.value(TlsDer.PART, TlsDer.identifier(identifier)));
-        assertThat(((ECPrivateKey) read("EC PRIVATE KEY", old)).getS()).isEqualTo(secret);
+        byte[] encoded = Der.sequence(
+                Der.integer(BigInteger.ONE),
+                Der.value(Der.OCTET_STRING, number),
+                Der.value(Der.CONTEXT_TAG, Der.oid(identifier)));
+        assertThat(((ECPrivateKey) read("EC PRIVATE KEY", encoded)).getS()).isEqualTo(secret);
     }
 
     @Test

@@ -144,36 +144,36 @@ final class TlsEndpointTest {
      * Returns the response body, or throws if the client is rejected. With TLS 1.3 the client notices that only after
      * it has written.
      */
-    private String ask(@Nullable X509Bundle client, String protocol) throws Exception {
+    private String request(@Nullable X509Bundle client, String protocol) throws Exception {
         var context = Certificates.context(authority.getCertificate(), client);
-        return talk(
+        return exchange(
                 (SSLSocket) context.getSocketFactory()
                         .createSocket(address().getAddress(), address().getPort()),
                 protocol);
     }
 
-    private static String talk(SSLSocket connected, String protocol) throws IOException {
+    private static String exchange(SSLSocket connected, String protocol) throws IOException {
         try (SSLSocket socket = connected) {
             socket.setSoTimeout(60_000);
             socket.setEnabledProtocols(new String[] {protocol});
             socket.getOutputStream()
                     .write("GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n"
                             .getBytes(StandardCharsets.US_ASCII));
-            String answer = new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-            if (answer.isEmpty()) {
+            String response = new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            if (response.isEmpty()) {
                 throw new IOException("no response");
             }
-            return answer.substring(answer.indexOf("\r\n\r\n") + 4);
+            return response.substring(response.indexOf("\r\n\r\n") + 4);
         }
     }
 
-    private String ask(@Nullable X509Bundle client) throws Exception {
-        return ask(client, "TLSv1.3");
+    private String request(@Nullable X509Bundle client) throws Exception {
+        return request(client, "TLSv1.3");
     }
 
-    private void assertRefused(@Nullable X509Bundle client, String reason) throws Exception {
+    private void assertRejected(@Nullable X509Bundle client, String reason) throws Exception {
         for (String protocol : new String[] {"TLSv1.2", "TLSv1.3"}) {
-            assertThatThrownBy(() -> ask(client, protocol)).isInstanceOf(IOException.class);
+            assertThatThrownBy(() -> request(client, protocol)).isInstanceOf(IOException.class);
             assertThat(log.poll(60, TimeUnit.SECONDS))
                     .startsWith("rejected connection on client endpoint ")
                     .contains(reason);
@@ -183,8 +183,8 @@ final class TlsEndpointTest {
     @Test
     void without_a_client_ca_all_clients_are_accepted_anonymously() throws Exception {
         serve();
-        assertThat(ask(null)).isEqualTo("null");
-        assertThat(ask(Certificates.client(authority, "alice"))).isEqualTo("null");
+        assertThat(request(null)).isEqualTo("null");
+        assertThat(request(Certificates.client(authority, "alice"))).isEqualTo("null");
     }
 
     @Test
@@ -192,13 +192,13 @@ final class TlsEndpointTest {
         flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         serve();
         X509Bundle alice = Certificates.client(authority, "alice");
-        assertThat(ask(alice)).isEqualTo("alice");
-        assertThat(ask(alice, "TLSv1.2")).isEqualTo("alice");
-        assertRefused(null, "error=");
-        String refused = "dns-names=[alice.example] error=tls: failed to verify certificate: ";
-        assertRefused(Certificates.client(Certificates.authority("ca"), "alice"), refused);
-        assertRefused(Certificates.expiredClient(authority, "alice"), refused);
-        assertThat(ask(alice)).isEqualTo("alice");
+        assertThat(request(alice)).isEqualTo("alice");
+        assertThat(request(alice, "TLSv1.2")).isEqualTo("alice");
+        assertRejected(null, "error=");
+        String expectedReason = "dns-names=[alice.example] error=tls: failed to verify certificate: ";
+        assertRejected(Certificates.client(Certificates.authority("ca"), "alice"), expectedReason);
+        assertRejected(Certificates.expiredClient(authority, "alice"), expectedReason);
+        assertThat(request(alice)).isEqualTo("alice");
     }
 
     @Test
@@ -209,7 +209,7 @@ final class TlsEndpointTest {
         for (String protocol : new String[] {"TLSv1.2", "TLSv1.2", "TLSv1.3", "TLSv1.3"}) {
             var socket = (SSLSocket) context.getSocketFactory()
                     .createSocket("localhost", address().getPort());
-            assertThat(talk(socket, protocol)).isEqualTo("alice");
+            assertThat(exchange(socket, protocol)).isEqualTo("alice");
         }
     }
 
@@ -218,7 +218,7 @@ final class TlsEndpointTest {
         flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         serve();
         X509Bundle limited = intermediate().addExtendedKeyUsageServerAuth().buildIssuedBy(authority);
-        assertRefused(Certificates.client(limited, "root"), "x509: certificate specifies an incompatible key usage");
+        assertRejected(Certificates.client(limited, "root"), "x509: certificate specifies an incompatible key usage");
     }
 
     /** An Ed25519 authority selects the JDK provider. */
@@ -238,11 +238,11 @@ final class TlsEndpointTest {
                 Certificates.context(authority.getCertificate(), alice).getSocketFactory();
         int port = address().getPort();
         for (int i = 0; i < 3; i++) {
-            assertThat(talk((SSLSocket) sockets.createSocket("localhost", port), protocol))
+            assertThat(exchange((SSLSocket) sockets.createSocket("localhost", port), protocol))
                     .isEqualTo("alice");
         }
         clockOffset = Duration.ofHours(2);
-        assertThatThrownBy(() -> talk((SSLSocket) sockets.createSocket("localhost", port), protocol))
+        assertThatThrownBy(() -> exchange((SSLSocket) sockets.createSocket("localhost", port), protocol))
                 .isInstanceOf(IOException.class);
         assertThat(log.poll(60, TimeUnit.SECONDS)).contains("x509: certificate has expired or is not yet valid");
     }
@@ -251,20 +251,21 @@ final class TlsEndpointTest {
     @ValueSource(strings = {"127.0.0.1", "localhost"})
     @EnabledOnOs(OS.LINUX) // 127.0.0.2 is a local address only on Linux
     void peer_session_resumes_only_from_the_certificates_address(String name) throws Exception {
-        X509Bundle own = Certificates.server(authority);
-        flags.put("peer-key-file", file("key.pem", own.getPrivateKeyPEM()));
-        flags.put("peer-cert-file", file("cert.pem", own.getCertificatePathPEM()));
+        X509Bundle certificate = Certificates.server(authority);
+        flags.put("peer-key-file", file("key.pem", certificate.getPrivateKeyPEM()));
+        flags.put("peer-cert-file", file("cert.pem", certificate.getCertificatePathPEM()));
         flags.put("peer-trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         serve(ServerConfig.of(flags).peer().tls());
         SSLSocketFactory sockets = Certificates.context(authority.getCertificate(), Certificates.of(authority, name))
                 .getSocketFactory();
         int port = address().getPort();
         for (int i = 0; i < 3; i++) {
-            assertThat(talk((SSLSocket) sockets.createSocket("127.0.0.1", port), "TLSv1.3"))
+            assertThat(exchange((SSLSocket) sockets.createSocket("127.0.0.1", port), "TLSv1.3"))
                     .isEqualTo(name);
         }
-        var elsewhere = (SSLSocket) sockets.createSocket("127.0.0.1", port, InetAddress.ofLiteral("127.0.0.2"), 0);
-        assertThatThrownBy(() -> talk(elsewhere, "TLSv1.3")).isInstanceOf(IOException.class);
+        var fromOtherAddress =
+                (SSLSocket) sockets.createSocket("127.0.0.1", port, InetAddress.ofLiteral("127.0.0.2"), 0);
+        assertThatThrownBy(() -> exchange(fromOtherAddress, "TLSv1.3")).isInstanceOf(IOException.class);
         assertThat(log.poll(60, TimeUnit.SECONDS)).contains("127.0.0.2");
     }
 
@@ -273,9 +274,9 @@ final class TlsEndpointTest {
     void peer_reconnects_when_the_chain_has_an_intermediate(CertificateBuilder.Algorithm key, String version)
             throws Exception {
         authority = Certificates.authority("ca", key);
-        X509Bundle own = Certificates.server(intermediate().buildIssuedBy(authority));
-        flags.put("peer-key-file", file("key.pem", own.getPrivateKeyPEM()));
-        flags.put("peer-cert-file", file("cert.pem", own.getCertificatePathPEM()));
+        X509Bundle certificate = Certificates.server(intermediate().buildIssuedBy(authority));
+        flags.put("peer-key-file", file("key.pem", certificate.getPrivateKeyPEM()));
+        flags.put("peer-cert-file", file("cert.pem", certificate.getCertificatePathPEM()));
         flags.put("peer-trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         flags.put("tls-max-version", version);
         ServerConfig config = ServerConfig.of(flags);
@@ -306,11 +307,11 @@ final class TlsEndpointTest {
                 .algorithm(CertificateBuilder.Algorithm.ed25519)
                 .buildIssuedBy(authority));
         serve();
-        assertThat(ask(Certificates.clientBuilder("alice")
+        assertThat(request(Certificates.clientBuilder("alice")
                         .algorithm(CertificateBuilder.Algorithm.ecp384)
                         .buildIssuedBy(authority)))
                 .isEqualTo("alice");
-        assertThat(ask(Certificates.clientBuilder("bob")
+        assertThat(request(Certificates.clientBuilder("bob")
                         .algorithm(CertificateBuilder.Algorithm.ed25519)
                         .buildIssuedBy(authority)))
                 .isEqualTo("bob");
@@ -320,8 +321,8 @@ final class TlsEndpointTest {
     void client_cert_auth_alone_trusts_the_runtimes_authorities() throws Exception {
         flags.put("client-cert-auth", "true");
         serve();
-        assertRefused(null, "error=");
-        assertRefused(Certificates.client(authority, "alice"), "error=");
+        assertRejected(null, "error=");
+        assertRejected(Certificates.client(authority, "alice"), "error=");
     }
 
     @Test
@@ -333,10 +334,10 @@ final class TlsEndpointTest {
         flags.put("client-crl-file", list.toString());
         serve();
         String serial = alice.getCertificate().getSerialNumber().toString(16);
-        assertRefused(alice, "dns-names=[alice.example] error=transport: certificate serial " + serial + " revoked");
-        assertThat(ask(bob, "TLSv1.2")).isEqualTo("bob");
+        assertRejected(alice, "dns-names=[alice.example] error=transport: certificate serial " + serial + " revoked");
+        assertThat(request(bob, "TLSv1.2")).isEqualTo("bob");
         Certificates.write(list, Certificates.revoking(alice.getCertificate(), bob.getCertificate()));
-        assertThatThrownBy(() -> ask(bob, "TLSv1.2")).isInstanceOf(IOException.class);
+        assertThatThrownBy(() -> request(bob, "TLSv1.2")).isInstanceOf(IOException.class);
         assertThat(log.take()).startsWith("reloaded TLS files");
     }
 
@@ -345,24 +346,24 @@ final class TlsEndpointTest {
         flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         flags.put("client-cert-allowed-hostname", "carol.example,alice.example");
         serve();
-        assertThat(ask(Certificates.client(authority, "alice"))).isEqualTo("alice");
-        assertRefused(Certificates.client(authority, "bob"), "error=client certificate authentication failed");
+        assertThat(request(Certificates.client(authority, "alice"))).isEqualTo("alice");
+        assertRejected(Certificates.client(authority, "bob"), "error=client certificate authentication failed");
     }
 
     @Test
     void changed_certificate_is_reloaded_and_an_invalid_one_is_ignored() throws Exception {
         serve();
         Files.writeString(directory.resolve("cert.pem"), "-----BEGIN CERTIFICATE-----\nMIIB");
-        assertThat(ask(null)).isEqualTo("null");
-        assertThat(ask(null)).isEqualTo("null");
+        assertThat(request(null)).isEqualTo("null");
+        assertThat(request(null)).isEqualTo("null");
         assertThat(log.take()).startsWith("failed to reload TLS files");
         X509Bundle old = authority;
         authority = Certificates.authority("new");
         writeCertificate(Certificates.server(authority));
-        assertThat(ask(null)).isEqualTo("null");
+        assertThat(request(null)).isEqualTo("null");
         assertThat(log.take()).as("the failure is logged only once").startsWith("reloaded TLS files");
         authority = old;
-        assertThatThrownBy(() -> ask(null)).isInstanceOf(IOException.class);
+        assertThatThrownBy(() -> request(null)).isInstanceOf(IOException.class);
     }
 
     @Test
@@ -401,7 +402,7 @@ final class TlsEndpointTest {
             SSLParameters parameters = socket.getSSLParameters();
             parameters.setServerNames(List.of(new SNIHostName("db.example")));
             socket.setSSLParameters(parameters);
-            assertThatThrownBy(() -> talk(socket, protocol)).isInstanceOf(IOException.class);
+            assertThatThrownBy(() -> exchange(socket, protocol)).isInstanceOf(IOException.class);
             assertThat(log.poll(60, TimeUnit.SECONDS))
                     .startsWith("rejected connection on client endpoint server-name=db.example error=");
         }
@@ -420,32 +421,32 @@ final class TlsEndpointTest {
         flags.put("tls-max-version", "TLS1.2");
         flags.put("cipher-suites", "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
         serve();
-        assertThat(ask(null, "TLSv1.2")).isEqualTo("null");
-        assertThatThrownBy(() -> ask(null, "TLSv1.3")).isInstanceOf(IOException.class);
+        assertThat(request(null, "TLSv1.2")).isEqualTo("null");
+        assertThatThrownBy(() -> request(null, "TLSv1.3")).isInstanceOf(IOException.class);
         var context = Certificates.context(authority.getCertificate(), null);
         var socket = (SSLSocket) context.getSocketFactory()
                 .createSocket(address().getAddress(), address().getPort());
         socket.setEnabledCipherSuites(new String[] {"TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"});
-        assertThatThrownBy(() -> talk(socket, "TLSv1.2")).isInstanceOf(IOException.class);
+        assertThatThrownBy(() -> exchange(socket, "TLSv1.2")).isInstanceOf(IOException.class);
     }
 
     @Test
     void error_names_the_invalid_file() throws Exception {
         X509Bundle certificate = Certificates.server(authority);
         flags.put("cert-file", file("cert.pem", certificate.getCertificatePathPEM()));
-        assertUnusable("KeyFile and CertFile must both be present[key: , cert: " + flags.get("cert-file") + "]");
+        assertOpenFails("KeyFile and CertFile must both be present[key: , cert: " + flags.get("cert-file") + "]");
         flags.put("key-file", file("key.pem", Certificates.server(authority).getPrivateKeyPEM()));
-        assertUnusable("tls: private key does not match public key");
+        assertOpenFails("tls: private key does not match public key");
         flags.put("key-file", "nowhere");
-        assertUnusable("open nowhere: no such file or directory");
+        assertOpenFails("open nowhere: no such file or directory");
         flags.put("key-file", flags.get("cert-file"));
-        assertUnusable(flags.get("cert-file") + ": no unencrypted PEM private key found");
+        assertOpenFails(flags.get("cert-file") + ": no unencrypted PEM private key found");
         flags.put("key-file", file("key.pem", certificate.getPrivateKeyPEM()));
         flags.put("trusted-ca-file", flags.get("key-file"));
-        assertUnusable(flags.get("key-file") + ": no PEM certificate found");
+        assertOpenFails(flags.get("key-file") + ": no PEM certificate found");
     }
 
-    private void assertUnusable(String message) {
+    private void assertOpenFails(String message) {
         assertThatThrownBy(() -> TlsEndpoint.open(config(), TlsEndpoint.Side.CLIENT))
                 .isInstanceOf(TlsFilesException.class)
                 .hasMessage(message);

@@ -8,7 +8,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.server.security.token.JwtAlgorithm.Family;
+import dev.nightjar.server.security.token.JwtAlgorithm.KeyType;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -28,32 +28,32 @@ class JwtKeysTest {
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "SECRET")
-    void private_and_public_keys_are_parsed(Family family) throws GeneralSecurityException {
-        KeyPair pair = KeyFiles.pair(family);
+    void private_and_public_keys_are_parsed(KeyType keyType) throws GeneralSecurityException {
+        KeyPair pair = KeyFiles.pair(keyType);
         assertThat(JwtKeys.parsePrivateKey(
-                        family, pem("PRIVATE KEY", pair.getPrivate().getEncoded())))
+                        keyType, pem("PRIVATE KEY", pair.getPrivate().getEncoded())))
                 .isEqualTo(pair.getPrivate());
         assertThat(JwtKeys.parsePublicKey(
-                        family, pem("PUBLIC KEY", pair.getPublic().getEncoded())))
+                        keyType, pem("PUBLIC KEY", pair.getPublic().getEncoded())))
                 .isEqualTo(pair.getPublic());
     }
 
     @ParameterizedTest
     @EnumSource(names = {"RSA", "P256", "P384", "P521"})
-    void pkcs1_and_sec1_private_keys_are_parsed(Family family) throws GeneralSecurityException {
-        KeyPair pair = KeyFiles.pair(family);
+    void pkcs1_and_sec1_private_keys_are_parsed(KeyType keyType) throws GeneralSecurityException {
+        KeyPair pair = KeyFiles.pair(keyType);
         byte[] inner = KeyFiles.inner(pair.getPrivate().getEncoded());
-        String label = family == Family.RSA ? "RSA PRIVATE KEY" : "EC PRIVATE KEY";
+        String label = keyType == KeyType.RSA ? "RSA PRIVATE KEY" : "EC PRIVATE KEY";
         byte[] file = ("-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n"
                         + KeyFiles.pem(label, inner))
                 .getBytes(ISO_8859_1);
-        assertThat(JwtKeys.parsePrivateKey(family, file)).isEqualTo(pair.getPrivate());
+        assertThat(JwtKeys.parsePrivateKey(keyType, file)).isEqualTo(pair.getPrivate());
     }
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "SECRET")
-    void public_key_is_derived_from_the_private_key(Family family) throws GeneralSecurityException {
-        JwtAlgorithm algorithm = switch (family) {
+    void public_key_is_derived_from_the_private_key(KeyType keyType) throws GeneralSecurityException {
+        JwtAlgorithm algorithm = switch (keyType) {
             case RSA -> JwtAlgorithm.PS256;
             case P256 -> JwtAlgorithm.ES256;
             case P384 -> JwtAlgorithm.ES384;
@@ -62,8 +62,8 @@ class JwtKeysTest {
             case SECRET -> throw new AssertionError();
         };
         // Ten keys exercise both square roots, each of which is correct for half of the keys.
-        for (int i = 0; i < (family == Family.RSA ? 1 : 10); i++) {
-            KeyPair pair = family == Family.RSA ? KeyFiles.pair(family) : KeyFiles.newPair(family);
+        for (int i = 0; i < (keyType == KeyType.RSA ? 1 : 10); i++) {
+            KeyPair pair = keyType == KeyType.RSA ? KeyFiles.pair(keyType) : KeyFiles.newPair(keyType);
             assertThat(JwtKeys.derivePublicKey(algorithm, pair.getPrivate())).isEqualTo(pair.getPublic());
         }
     }
@@ -99,24 +99,26 @@ class JwtKeysTest {
             store.load(in, "changeit".toCharArray());
         }
         var certificate = store.getCertificate("a");
-        assertThat(JwtKeys.parsePublicKey(Family.P256, pem("CERTIFICATE", certificate.getEncoded())))
+        assertThat(JwtKeys.parsePublicKey(KeyType.P256, pem("CERTIFICATE", certificate.getEncoded())))
                 .isEqualTo(certificate.getPublicKey());
     }
 
     @Test
     void key_of_the_wrong_type_is_rejected() {
-        KeyPair pair = KeyFiles.pair(Family.P256);
-        byte[] own = pem("PRIVATE KEY", pair.getPrivate().getEncoded());
-        byte[] other = pem("PUBLIC KEY", pair.getPublic().getEncoded());
-        assertThatThrownBy(() -> JwtKeys.parsePrivateKey(Family.P384, own))
+        KeyPair pair = KeyFiles.pair(KeyType.P256);
+        byte[] privateKey = pem("PRIVATE KEY", pair.getPrivate().getEncoded());
+        byte[] publicKey = pem("PUBLIC KEY", pair.getPublic().getEncoded());
+        assertThatThrownBy(() -> JwtKeys.parsePrivateKey(KeyType.P384, privateKey))
                 .isInstanceOf(GeneralSecurityException.class);
-        assertThatThrownBy(() -> JwtKeys.parsePrivateKey(Family.RSA, own)).isInstanceOf(GeneralSecurityException.class);
-        assertThatThrownBy(() -> JwtKeys.parsePrivateKey(Family.P256, other))
+        assertThatThrownBy(() -> JwtKeys.parsePrivateKey(KeyType.RSA, privateKey))
                 .isInstanceOf(GeneralSecurityException.class);
-        assertThatThrownBy(() -> JwtKeys.parsePublicKey(Family.P384, other))
+        assertThatThrownBy(() -> JwtKeys.parsePrivateKey(KeyType.P256, publicKey))
                 .isInstanceOf(GeneralSecurityException.class);
-        assertThatThrownBy(() -> JwtKeys.parsePublicKey(Family.P256, own)).isInstanceOf(GeneralSecurityException.class);
-        assertThatThrownBy(() -> JwtKeys.parsePublicKey(Family.P256, "text".getBytes(ISO_8859_1)))
+        assertThatThrownBy(() -> JwtKeys.parsePublicKey(KeyType.P384, publicKey))
+                .isInstanceOf(GeneralSecurityException.class);
+        assertThatThrownBy(() -> JwtKeys.parsePublicKey(KeyType.P256, privateKey))
+                .isInstanceOf(GeneralSecurityException.class);
+        assertThatThrownBy(() -> JwtKeys.parsePublicKey(KeyType.P256, "text".getBytes(ISO_8859_1)))
                 .isInstanceOf(GeneralSecurityException.class);
     }
 }

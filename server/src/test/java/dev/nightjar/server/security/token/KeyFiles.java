@@ -6,7 +6,7 @@ package dev.nightjar.server.security.token;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.nightjar.server.security.token.JwtAlgorithm.Family;
+import dev.nightjar.server.security.token.JwtAlgorithm.KeyType;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.nio.file.Files;
@@ -22,7 +22,7 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** Writes key files for the options of {@code --auth-token}. */
 final class KeyFiles {
-    private static final Map<Family, KeyPair> PAIRS = new ConcurrentHashMap<>();
+    private static final Map<KeyType, KeyPair> PAIRS = new ConcurrentHashMap<>();
     static final String SECRET = "not long";
 
     private final Path directory;
@@ -32,20 +32,20 @@ final class KeyFiles {
     }
 
     /** Returns a key pair shared by all tests, because generating RSA keys is slow. */
-    static KeyPair pair(Family family) {
-        return PAIRS.computeIfAbsent(family, KeyFiles::newPair);
+    static KeyPair pair(KeyType keyType) {
+        return PAIRS.computeIfAbsent(keyType, KeyFiles::newPair);
     }
 
-    static KeyPair newPair(Family family) {
+    static KeyPair newPair(KeyType keyType) {
         try {
             KeyPairGenerator generator = KeyPairGenerator.getInstance(
-                    switch (family) {
+                    switch (keyType) {
                         case RSA -> "RSA";
                         case P256, P384, P521 -> "EC";
                         case ED25519 -> "Ed25519";
                         case SECRET -> throw new IllegalArgumentException("a secret has no key pair");
                     });
-            switch (family) {
+            switch (keyType) {
                 case P256 -> generator.initialize(new ECGenParameterSpec("secp256r1"));
                 case P384 -> generator.initialize(new ECGenParameterSpec("secp384r1"));
                 case P521 -> generator.initialize(new ECGenParameterSpec("secp521r1"));
@@ -59,12 +59,12 @@ final class KeyFiles {
 
     /** Writes the signing key for an algorithm and returns the value for {@code --auth-token}. */
     String forSigning(JwtAlgorithm algorithm) throws IOException {
-        Path file = algorithm.family() == Family.SECRET
+        Path file = algorithm.keyType() == KeyType.SECRET
                 ? write("priv-key", SECRET.getBytes(ISO_8859_1))
                 : write(
                         "priv-key",
                         "PRIVATE KEY",
-                        pair(algorithm.family()).getPrivate().getEncoded());
+                        pair(algorithm.keyType()).getPrivate().getEncoded());
         return "jwt,sign-method=" + algorithm.label() + ",priv-key=" + file;
     }
 

@@ -1,0 +1,56 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.launcher.log;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class AsyncOutputTest {
+    private final CompletableFuture<Void> unblocked = new CompletableFuture<>();
+    private final CompletableFuture<Void> closed = new CompletableFuture<>();
+    private final ByteArrayOutputStream file = new ByteArrayOutputStream() {
+        @Override
+        public synchronized void write(byte[] bytes, int offset, int length) {
+            unblocked.join();
+            super.write(bytes, offset, length);
+        }
+
+        @Override
+        public void close() {
+            closed.complete(null);
+        }
+    };
+
+    @Test
+    void a_line_is_written_before_the_call_returns() throws IOException {
+        unblocked.complete(null);
+        try (AsyncOutput output = new AsyncOutput(
+                new LogOutput(() -> file), Logging.newSerialExecutor("test-log-writer"), Duration.ofMinutes(1))) {
+            output.write(new byte[] {1, 2, 3}, 1, 2);
+            assertThat(file.toByteArray()).containsExactly(2, 3);
+        }
+    }
+
+    @Test
+    void stalled_output_blocks_no_caller_and_its_backlog_is_bounded() throws IOException {
+        byte[] line = new byte[1024];
+        try (AsyncOutput output = new AsyncOutput(
+                new LogOutput(() -> file), Logging.newSerialExecutor("test-log-writer"), Duration.ofMillis(100))) {
+            for (int i = 0; i < 2 * AsyncOutput.MAX_QUEUED_BYTES / line.length; i++) {
+                output.write(line);
+            }
+        }
+        unblocked.complete(null);
+        closed.join();
+        assertThat(file.size()).isEqualTo(AsyncOutput.MAX_QUEUED_BYTES);
+    }
+}
