@@ -65,7 +65,7 @@ public final class TaskRunner implements Executor, AutoCloseable {
         executeAfter(millis, this, task);
     }
 
-    /** The same on another executor, whose {@code execute} must not block. Occupies no worker. */
+    /** Runs a task after a delay on another executor, whose {@code execute} must not block. Occupies no worker. */
     public void executeAfter(long millis, Executor executor, Runnable task) {
         try {
             var _ = scheduleOnTimer(() -> executor.execute(task), TimeUnit.MILLISECONDS.toNanos(millis));

@@ -183,7 +183,7 @@ class SnapshotCommandTest {
         }
         var _ = Files.writeString(file, "x".repeat(100_000));
         assertThat(restore("--skip-hash-check")).isEqualTo(1);
-        assertThat(errors()).contains("the file is not a database of etcd");
+        assertThat(errors()).contains("the file is not an etcd database");
     }
 
     @Test

@@ -18,8 +18,8 @@ import java.util.EnumSet;
 import java.util.Set;
 
 /**
- * Creates files with mode 0600 and directories with mode 0700, whatever the umask. On a file system without POSIX
- * permissions they get its defaults. Stateless.
+ * Creates files with mode 0600 and directories with mode 0700, regardless of the umask. A file system without POSIX
+ * permissions applies its defaults.
  */
 public final class OwnerOnlyFiles {
     private static final Set<PosixFilePermission> FILE = PosixFilePermissions.fromString("rw-------");

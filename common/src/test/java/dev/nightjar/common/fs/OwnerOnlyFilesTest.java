@@ -30,7 +30,7 @@ class OwnerOnlyFilesTest {
     }
 
     @Test
-    void a_file_system_without_posix_permissions_can_be_used(@TempDir Path root) throws IOException {
+    void file_system_without_posix_permissions_is_supported(@TempDir Path root) throws IOException {
         try (var zip = FileSystems.newFileSystem(root.resolve("files.zip"), Map.of("create", "true"))) {
             Path file = zip.getPath("/a/file");
             OwnerOnlyFiles.createDirectories(zip.getPath("/a"));

@@ -2,6 +2,6 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Tests of the shared building blocks. */
+/** Tests of file system access. */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.common.fs;

@@ -27,12 +27,12 @@ final class DryRunFileSystem extends ForwardingFileSystem {
     @Override
     public FileHandle open(Path path, OpenMode mode) throws IOException {
         if (mode.creates()) {
-            throw new NoSuchFileException(String.valueOf(path.getParent()), null, "there is no log in it");
+            throw new NoSuchFileException(String.valueOf(path.getParent()), null, "no Raft log found");
         }
         return new ForwardingFile(path, delegate.open(path, mode)) {
             @Override
             public void setSize(long bytes) {
-                repairs.accept(new LogCheck.Repair(path.toString(), bytes, "what a crash left of a write"));
+                repairs.accept(new LogCheck.Repair(path.toString(), bytes, "torn write"));
             }
 
             @Override
@@ -42,7 +42,7 @@ final class DryRunFileSystem extends ForwardingFileSystem {
 
     @Override
     public void delete(Path path) {
-        repairs.accept(new LogCheck.Repair(path.toString(), 0, "the log does not need it any more"));
+        repairs.accept(new LogCheck.Repair(path.toString(), 0, "obsolete segment"));
     }
 
     @Override

@@ -10,14 +10,13 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 
 /**
- * Collects the records of a group and writes them: one write and one sync, unless the group is larger than the buffer.
- * Log thread.
+ * Writes a group of records with one write and one fsync; only a group larger than the buffer takes several writes.
+ * Confined to the log thread.
  */
 final class GroupWriter {
-    /** A group of this size is one write. */
     private static final int BUFFER_BYTES = 1 << 20;
 
-    /** The buffer at first: many a member never has a larger group. */
+    /** Many members never write a larger group. */
     private static final int FIRST_BUFFER_BYTES = 64 << 10;
 
     private final FileSystem files;
@@ -26,7 +25,7 @@ final class GroupWriter {
     private int[] offsets = new int[512];
     private int count;
 
-    /** Where in the file the group starts, where the buffer goes, and where the next record goes. */
+    /** File offsets of the group, of the buffer's first byte, and of the next record. */
     private long groupStart;
 
     private long bufferStart;
@@ -38,7 +37,6 @@ final class GroupWriter {
         this.options = options;
     }
 
-    /** Starts a group at the end of a segment. */
     void begin(long offset) {
         count = 0;
         groupStart = offset;
@@ -48,16 +46,15 @@ final class GroupWriter {
         buffer.clear();
     }
 
-    /** The offset behind the last record added. */
+    /** Returns the file offset of the next record. */
     long position() {
         return position;
     }
 
-    /** Adds a record to the group. */
     void add(Segment segment, LogRecord entry) throws IOException {
         int payload = entry.payload().remaining();
         if (payload > LogRecord.MAX_PAYLOAD_BYTES) {
-            throw new IllegalArgumentException("entry of " + payload + " bytes");
+            throw new IllegalArgumentException("entry too large: " + payload + " bytes");
         }
         if (LogRecord.HEADER_BYTES > buffer.remaining()) {
             makeRoom(segment);
@@ -78,7 +75,7 @@ final class GroupWriter {
         position += LogRecord.sizeOf(payload);
     }
 
-    /** Writes what is left, makes the group durable and only then shows it to readers. */
+    /** Flushes and syncs the group, and only then makes it visible to readers. */
     void finish(Segment segment) throws IOException {
         if (count == 0) {
             return;

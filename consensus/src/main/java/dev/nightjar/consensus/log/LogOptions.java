@@ -9,20 +9,20 @@ import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 
 /**
- * How a log works.
+ * Settings of a {@link SegmentedLog}.
  *
- * @param segmentBytes the size of a full-grown segment
- * @param sync whether appends are made durable before they return; false loses acknowledged entries in a power cut
- * @param ticker nanoseconds of a steady clock, for the observer
- * @param observer is told about writes and syncs
- * @param helper runs what may take long: the preparation of the next segment, the removal of old ones
+ * @param segmentBytes maximum segment size
+ * @param sync whether appends are fsynced; if false, power loss can lose acknowledged entries
+ * @param ticker monotonic clock in nanoseconds
+ * @param observer receives write and fsync latencies
+ * @param helper preallocates the next segment and deletes old ones
  */
 public record LogOptions(int segmentBytes, boolean sync, LongSupplier ticker, LogObserver observer, Executor helper) {
 
-    /** The first segment of a log, small so that a fresh member starts at once; each one after is twice as large. */
+    /** The first segment is small so that a new member starts quickly. Each later one doubles in size. */
     public static final int FIRST_SEGMENT_BYTES = 1 << 20;
 
-    /** Offsets in a segment are 32 bits wide. */
+    /** Offsets within a segment are 32 bits wide. */
     public static final int MAX_SEGMENT_BYTES = 1 << 30;
 
     public LogOptions {
@@ -31,7 +31,6 @@ public record LogOptions(int segmentBytes, boolean sync, LongSupplier ticker, Lo
         }
     }
 
-    /** The size of the segment that follows one of {@code previousBytes}. */
     int nextSegmentBytes(long previousBytes) {
         return (int) Math.min(segmentBytes, Math.max(FIRST_SEGMENT_BYTES, 2 * previousBytes));
     }

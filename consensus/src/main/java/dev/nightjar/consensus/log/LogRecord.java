@@ -8,40 +8,48 @@ import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 
 /**
- * One entry of the log.
+ * A Raft log entry and its encoding in a segment. Numbers are big-endian.
  *
- * @param index its place; entries are numbered without gaps
- * @param term the term in which it was proposed
- * @param type what it is, for the owner of the log; {@link #COMMAND} is the common kind
- * @param payload its bytes, from position to limit
+ * <pre>
+ *   0  length   4 bytes   of everything from index on
+ *   4  crc32c   4 bytes   of length and of everything from index on
+ *   8  index    8 bytes
+ *  16  term     8 bytes
+ *  24  group    4 bytes   file offset of the first record of the group
+ *  28  type     1 byte
+ *  29  payload
+ * </pre>
+ *
+ * <p>A group is the set of records covered by one fsync. The next group is written only after that fsync has returned,
+ * so a valid record proves that all earlier groups were durable. It proves nothing about its own group, whose pages
+ * reach the disk in any order.
+ *
+ * @param type {@link #COMMAND}, or a code defined by the caller
+ * @param payload the bytes between position and limit
  */
 public record LogRecord(long index, long term, byte type, ByteBuffer payload) {
 
-    /** The type of ordinary entries. All other types are shown to the {@link RecoveryListener}. */
+    /** The type of ordinary entries. Entries of other types are reported by {@link SegmentedLog#open}. */
     public static final byte COMMAND = 0;
 
-    /** Bytes before the payload. */
     static final int HEADER_BYTES = 29;
 
-    /** Bytes that {@code length} and {@code crc32c} take. */
+    /** Size of the {@code length} and {@code crc32c} fields. */
     static final int PREFIX_BYTES = 8;
 
-    /** The largest payload; keeps a damaged length from asking for absurd memory. */
+    /** Bounds the allocation that a corrupt length field can cause. */
     static final int MAX_PAYLOAD_BYTES = 128 << 20;
 
     private static final int BODY_BYTES = HEADER_BYTES - PREFIX_BYTES;
 
-    /** Bytes that a record with this payload takes. */
     static int sizeOf(int payloadBytes) {
         return HEADER_BYTES + payloadBytes;
     }
 
-    /** Whether a record can have this length field. */
     static boolean isPossibleLength(int length) {
         return length >= BODY_BYTES && length <= BODY_BYTES + MAX_PAYLOAD_BYTES;
     }
 
-    /** Appends the bytes of a record that come before its payload. */
     static void encodeHeader(LogRecord entry, int group, ByteBuffer target) {
         int start = target.position();
         target.putInt(BODY_BYTES + entry.payload().remaining()).putInt(0);
@@ -53,7 +61,7 @@ public record LogRecord(long index, long term, byte type, ByteBuffer payload) {
         target.putInt(start + 4, (int) crc.getValue());
     }
 
-    /** Whether the record at {@code start}, whose bytes are all in the buffer, is whole. */
+    /** Returns whether the record at {@code start} matches its checksum. The buffer must hold all of it. */
     static boolean isWhole(ByteBuffer buffer, int start) {
         CRC32C crc = new CRC32C();
         crc.update(buffer.slice(start, 4));
@@ -77,7 +85,7 @@ public record LogRecord(long index, long term, byte type, ByteBuffer payload) {
         return buffer.get(start + 28);
     }
 
-    /** The record at {@code start}; its payload is a view of the buffer. */
+    /** Decodes the record at {@code start}. The payload is a view of the buffer. */
     static LogRecord decode(ByteBuffer buffer, int start) {
         int payload = buffer.getInt(start) - BODY_BYTES;
         return new LogRecord(

@@ -13,16 +13,15 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads records of known places, and reads ahead for those who go through the log in order: replay at the start, and
- * followers that are behind. Any thread, without locks.
+ * A read cache that prefetches for sequential readers: replay at startup and lagging followers. Thread-safe and
+ * lock-free.
  *
- * <p>The last few pieces of segments that were read are kept. A record that lies in one of them costs no read. A record
- * that follows the last one of a kept piece starts a large piece in its place; any other record starts a small one, so
- * that reading here and there stays cheap. A piece holds only bytes of records that were complete when it was read, and
- * is not used any more once the suffix of its segment was cut.
+ * <p>It holds a few chunks of segments. A miss directly after a cached chunk replaces it with a large chunk; any other
+ * miss loads a small one, so random reads stay cheap. A chunk contains only records that were complete when it was
+ * read, and truncating its segment invalidates it.
  */
 final class ReadAhead {
-    /** One for the replay or a few followers. */
+    /** Enough for replay or for a few followers. */
     private static final int PIECES = 4;
 
     private static final int SMALL_BYTES = 4096;
@@ -32,10 +31,10 @@ final class ReadAhead {
     private final AtomicInteger nextVictim = new AtomicInteger();
 
     /**
-     * Bytes of a segment.
+     * Cached bytes of a segment.
      *
      * @param cuts {@link Segment#cuts} before the bytes were read
-     * @param start their offset in the file
+     * @param start file offset of the bytes
      */
     private record Piece(Segment segment, int cuts, long start, ByteBuffer bytes) {
         long end() {
@@ -43,7 +42,7 @@ final class ReadAhead {
         }
     }
 
-    /** Reads the record at {@code offset} of a segment, which must hold it. */
+    /** Reads the record at {@code offset}, which must exist. */
     LogRecord read(Segment segment, long offset, long index, Supplier<String> name) throws IOException {
         int victim = -1;
         for (int i = 0; i < PIECES; i++) {
@@ -54,7 +53,7 @@ final class ReadAhead {
             if (holds(piece, offset)) {
                 return decode(piece, offset, index, name);
             }
-            // The record after the last one of the piece, or the one that did not fit in.
+            // The record follows the chunk or straddles its end.
             if (offset > piece.start && offset <= piece.end()) {
                 victim = i;
             }
@@ -68,7 +67,7 @@ final class ReadAhead {
         return decode(piece, offset, index, name);
     }
 
-    /** Whether the whole record is in the piece. */
+    /** Returns whether the chunk contains the entire record. */
     private static boolean holds(Piece piece, long offset) {
         if (offset < piece.start || offset + LogRecord.HEADER_BYTES > piece.end()) {
             return false;
@@ -79,17 +78,17 @@ final class ReadAhead {
 
     private static Piece load(Segment segment, long offset, int wanted, long index, Supplier<String> name)
             throws IOException {
-        // The order matters: a cut after this line makes the piece useless, whatever was read.
+        // Read the epoch first, so that a concurrent truncation invalidates the chunk.
         int cuts = segment.cuts();
         Piece piece = load(segment, cuts, offset, (int) Math.min(wanted, segment.endOffset() - offset));
         if (piece.bytes.limit() < LogRecord.HEADER_BYTES || !LogRecord.isPossibleLength(piece.bytes.getInt(0))) {
-            throw new LogCorruptException(name.get(), offset, "no record where entry " + index + " was written");
+            throw new LogCorruptException(name.get(), offset, "invalid record header for entry " + index);
         }
         if (!holds(piece, offset)) {
             piece = load(segment, cuts, offset, LogRecord.PREFIX_BYTES + piece.bytes.getInt(0));
         }
         if (!holds(piece, offset)) {
-            throw new LogCorruptException(name.get(), offset, "entry " + index + " is cut short");
+            throw new LogCorruptException(name.get(), offset, "entry " + index + " is truncated");
         }
         return piece;
     }
@@ -108,7 +107,7 @@ final class ReadAhead {
         return LogRecord.decode(piece.bytes, at);
     }
 
-    /** Lets go of the pieces of a segment that is gone. */
+    /** Evicts the chunks of a deleted segment. */
     void forget(Segment segment) {
         for (int i = 0; i < PIECES; i++) {
             Piece piece = pieces.get(i);

@@ -10,19 +10,19 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** One file of the log. The log thread appends and cuts; any thread reads. */
+/** One file of the Raft log. The log thread appends and truncates; any thread may read. */
 final class Segment implements Closeable {
     final SegmentHeader header;
     final FileHandle file;
     private final OffsetTable offsets = new OffsetTable();
 
-    /** The file's size as it was prepared; records past it grow the file. */
+    /** The preallocated size. Records beyond it grow the file. */
     private final long limitBytes;
 
-    /** Where the next record goes. Changed by the log thread. */
+    /** Offset of the next record. */
     private volatile long endOffset = SegmentHeader.BYTES;
 
-    /** Odd while the suffix is being cut. Changed by the log thread. */
+    /** Odd while a truncation is in progress. */
     private final AtomicInteger cuts = new AtomicInteger();
 
     Segment(SegmentHeader header, FileHandle file, long limitBytes) {
@@ -35,7 +35,7 @@ final class Segment implements Closeable {
         return header.firstIndex();
     }
 
-    /** The index of the last record, or the one before the first if there is none. */
+    /** Returns the index of the last record, or {@code firstIndex() - 1} if the segment is empty. */
     long lastIndex() {
         return header.firstIndex() + offsets.size() - 1;
     }
@@ -48,35 +48,32 @@ final class Segment implements Closeable {
         return limitBytes;
     }
 
-    /**
-     * Whether another {@code bytes} behind {@code offset} belong into this file. A record larger than any file does if
-     * it is the first.
-     */
+    /** Returns whether a record of this size fits at {@code offset}. The first record always fits. */
     boolean hasRoom(long offset, long bytes) {
         return offset + bytes <= limitBytes || offset == SegmentHeader.BYTES;
     }
 
-    /** Takes note of a record that is in the file. Its bytes are durable when this is called. */
+    /** Makes a durable record visible to readers. */
     void added(int offset, int recordBytes) {
         endOffset = (long) offset + recordBytes;
         offsets.add(offset);
     }
 
-    /** The offset of a record, or -1 if the segment does not hold it. */
+    /** Returns the offset of a record, or -1 if it is not in this segment. */
     long offsetOf(long index) {
         long ordinal = index - firstIndex();
         return ordinal < 0 || ordinal >= offsets.size() ? -1 : offsets.get((int) ordinal);
     }
 
     /**
-     * Changes before and after the suffix is cut. What was read under one value must not be used under another: the
-     * place may hold another entry by then.
+     * Returns a counter that changes before and after each truncation. Bytes read under one value are stale under
+     * another.
      */
     int cuts() {
         return cuts.get();
     }
 
-    /** Cuts everything behind {@code lastIndexKept}, durably. */
+    /** Durably removes all records after {@code lastIndexKept}. */
     void truncateSuffix(long lastIndexKept) throws IOException {
         int kept = (int) (lastIndexKept - firstIndex() + 1);
         if (kept >= offsets.size()) {
@@ -97,8 +94,8 @@ final class Segment implements Closeable {
     }
 
     /**
-     * The offsets of the records of one segment, four bytes each. Written by the log thread; {@link #get} may be called
-     * by any thread for an ordinal below a {@link #size} that it has read.
+     * The record offsets of one segment. Written by the log thread; any thread may {@link #get} an ordinal below a
+     * {@link #size} that it has read.
      */
     private static final class OffsetTable {
         private static final int CHUNK_BITS = 12;
@@ -115,7 +112,6 @@ final class Segment implements Closeable {
             return chunks[ordinal >>> CHUNK_BITS][ordinal & (CHUNK - 1)];
         }
 
-        /** Adds an offset; readers see it at once. */
         void add(int offset) {
             int ordinal = size;
             int chunk = ordinal >>> CHUNK_BITS;
@@ -129,7 +125,6 @@ final class Segment implements Closeable {
             size = ordinal + 1;
         }
 
-        /** Forgets all offsets from {@code newSize} on. */
         void truncate(int newSize) {
             size = newSize;
             chunks = Arrays.copyOf(chunks, (newSize + CHUNK - 1) >>> CHUNK_BITS);

@@ -17,15 +17,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files of a log and the record of where it begins. Log thread, and the thread that opens the log.
+ * Creates, opens and deletes the files of a Raft log. Confined to the log thread once the log is open.
  *
- * <p>A segment belongs to a <em>generation</em>; a reset of the log starts the next one. The state file {@code first}
- * names the generation that counts and the first index. A reset makes the new generation's segment, then replaces
- * {@code first}, then removes the old segments: whenever a crash comes, exactly one generation counts, and the files of
- * every other one are left-overs.
+ * <p>Each segment belongs to a <em>generation</em>, and resetting the log starts a new one. The state file
+ * {@code first} holds the current generation and the first index. A reset creates the new segment, replaces
+ * {@code first}, then deletes the old segments. After a crash exactly one generation is therefore current, and all
+ * other segments are obsolete.
  *
  * <p>The state file {@code last} names the newest segment that may hold entries, so that its loss is detected. It moves
- * forward after a segment is created and before an entry is written to it, and backward before segments are removed. It
+ * forward after a segment is created and before an entry is written to it, and backward before segments are deleted. It
  * therefore never names a segment that a crash could leave missing. Logs of earlier versions get it with their next
  * entry.
  */
@@ -34,7 +34,7 @@ final class SegmentDirectory {
     private static final String LAST = "last";
     private static final String UNFINISHED = "new.tmp";
 
-    /** Of four mebibytes each with the usual segments. */
+    /** Gives steps of 4 MiB with the default segment size. */
     private static final int REMOVED_PARTS = 16;
 
     private final FileSystem files;
@@ -59,17 +59,17 @@ final class SegmentDirectory {
         this.last = new StateFile(files, directory.resolve(LAST), options.sync());
     }
 
-    /** Whether a file of this name shows that its directory holds a log. */
     static boolean isLogFile(String name) {
         return name.equals(FIRST) || SegmentHeader.isSegmentName(name);
     }
 
-    /** The first index that counts. */
     long firstIndex() {
         return firstIndex;
     }
 
-    /** Opens the segments that count, in order and unread; creates the first one of a fresh log. */
+    /**
+     * Opens the current segments in log order without reading their records. Creates the first segment of a new log.
+     */
     List<Segment> open() throws IOException {
         byte @Nullable [] state = first.read();
         List<Segment> found = openAll();
@@ -133,7 +133,7 @@ final class SegmentDirectory {
                 "the newest segment, with the entries from " + expected.firstIndex() + " on, is missing");
     }
 
-    /** Records, durably, that the log extends at least to this segment. */
+    /** Durably records that the log extends at least to this segment. */
     void recordLast(Segment segment) throws IOException {
         SegmentHeader header = segment.header;
         SegmentHeader recorded = recordedLast;
@@ -168,7 +168,7 @@ final class SegmentDirectory {
         return segment;
     }
 
-    /** A log that was never completely created has a segment of zeros behind its header. */
+    /** An interrupted creation leaves a segment with only zeros after its header. */
     private static boolean holdsRecord(Segment segment) throws IOException {
         ByteBuffer head = ByteBuffer.allocate(LogRecord.HEADER_BYTES);
         segment.file.readFully(head, SegmentHeader.BYTES);
@@ -189,7 +189,7 @@ final class SegmentDirectory {
             }
             found.add(openOne(name));
         }
-        // By hand: the JDK's own comparators cannot be in an archive of classes, and are made at each start.
+        // Comparator.comparingLong cannot be stored in the AOT cache and would slow down the start.
         found.sort((one, other) -> Long.compare(one.firstIndex(), other.firstIndex()));
         return List.copyOf(found);
     }
@@ -208,19 +208,19 @@ final class SegmentDirectory {
         }
     }
 
-    /** Closes what was opened, after a failure to open the rest. */
+    /** Closes the opened segments after a failed open. */
     void closeOpened() throws IOException {
         for (Segment segment : opened) {
             segment.close();
         }
     }
 
-    /** Creates the segment that follows one of {@code previousBytes} bytes. */
+    /** Creates the successor of a segment of {@code previousBytes}. */
     Segment next(long index, long previousBytes) throws IOException {
         return create(new SegmentHeader(generation, index), options.nextSegmentBytes(previousBytes));
     }
 
-    /** Asks for the segment that will follow one of {@code previousBytes} bytes. */
+    /** Starts preallocating the successor of a segment of {@code previousBytes}. */
     void prepareNext(long previousBytes) {
         preparer.prepare(options.nextSegmentBytes(previousBytes));
     }
@@ -238,7 +238,7 @@ final class SegmentDirectory {
         } else {
             source = directory.resolve(UNFINISHED);
             limit = bytes;
-            // Memory that is given back at once: an idle server collects its garbage after minutes.
+            // An arena frees the memory at once; an idle server may not run a GC for minutes.
             try (Arena memory = Arena.ofConfined();
                     FileHandle file = files.open(source, OpenMode.OVERWRITE)) {
                 int prepared = Math.min(bytes, LogOptions.FIRST_SEGMENT_BYTES);
@@ -258,13 +258,13 @@ final class SegmentDirectory {
         return new Segment(header, files.open(path, OpenMode.SHARED), limit);
     }
 
-    /** Moves the first index, durably. */
+    /** Durably sets the first index. */
     void moveFirst(long index) throws IOException {
         firstIndex = index;
         writeFirst();
     }
 
-    /** Starts the next generation with an empty segment at {@code index}, durably. The old segments no longer count. */
+    /** Durably starts a new generation with an empty segment at {@code index}. All other segments become obsolete. */
     Segment reset(long index) throws IOException {
         Segment segment = create(new SegmentHeader(generation + 1, index), options.nextSegmentBytes(0));
         generation++;
@@ -279,9 +279,8 @@ final class SegmentDirectory {
     }
 
     /**
-     * Removes a segment that no longer counts, a part at a time: a disk that is to free a whole file at once may hold
-     * up the log's own syncs for a tenth of a second. Its header stays until the end, so that a start knows what it
-     * was.
+     * Deletes an obsolete segment in steps, because freeing a whole file at once can stall the log's fsyncs for 100 ms.
+     * The header stays until the end so that recovery can identify the file.
      */
     void removeInParts(Segment segment) throws IOException {
         long part = options.segmentBytes() / REMOVED_PARTS;
@@ -292,7 +291,7 @@ final class SegmentDirectory {
         remove(segment);
     }
 
-    /** Closes a segment and removes its file, durably. */
+    /** Closes a segment and durably deletes its file. */
     void remove(Segment segment) throws IOException {
         segment.close();
         files.deleteIfExists(directory.resolve(segment.header.fileName()));

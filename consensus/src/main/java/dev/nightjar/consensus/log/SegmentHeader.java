@@ -12,10 +12,10 @@ import java.util.HexFormat;
 import java.util.zip.CRC32C;
 
 /**
- * The first bytes of a segment, durable before the file gets its name.
+ * The header of a Raft log segment. It is durable before the file gets its final name.
  *
- * @param generation how often the log had been reset when the segment was made
- * @param firstIndex the index of the first record
+ * @param generation number of log resets before the segment was created
+ * @param firstIndex index of the first record
  */
 record SegmentHeader(long generation, long firstIndex) {
     static final int BYTES = 32;
@@ -24,13 +24,11 @@ record SegmentHeader(long generation, long firstIndex) {
     private static final int VERSION = 1;
     private static final String PREFIX = "log-";
 
-    /** The name of the segment's file. */
     String fileName() {
         HexFormat hex = HexFormat.of();
         return PREFIX + hex.toHexDigits(generation) + '-' + hex.toHexDigits(firstIndex);
     }
 
-    /** Whether a file is a segment, by its name. */
     static boolean isSegmentName(String name) {
         return name.startsWith(PREFIX);
     }
@@ -42,7 +40,6 @@ record SegmentHeader(long generation, long firstIndex) {
         return bytes.flip();
     }
 
-    /** Reads and checks a segment's header. */
     static SegmentHeader read(FileHandle file, String describedName) throws IOException {
         ByteBuffer bytes = ByteBuffer.allocate(BYTES);
         if (file.readFully(bytes, 0) < BYTES) {
@@ -50,7 +47,7 @@ record SegmentHeader(long generation, long firstIndex) {
         }
         bytes.flip();
         if (bytes.getLong() != MAGIC) {
-            throw new LogCorruptException(describedName, 0, "not a segment of a consensus log");
+            throw new LogCorruptException(describedName, 0, "not a Raft log segment");
         }
         int version = bytes.getInt();
         SegmentHeader header = new SegmentHeader(bytes.getLong(), bytes.getLong());

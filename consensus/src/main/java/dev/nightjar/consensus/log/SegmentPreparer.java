@@ -18,18 +18,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes the zeros of the next segment ahead of time, so that a group never waits for it and its sync changes no
- * metadata. The log thread asks and takes; a helper thread writes.
+ * Preallocates the next segment by writing zeros in the background, so that appends never wait for allocation and their
+ * fsyncs change no metadata. Methods are called by the log thread.
  */
 final class SegmentPreparer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SegmentPreparer.class);
 
-    /** A durable file of zeros that waits for its use. */
+    /** Name of the complete, durable file of zeros. */
     static final String PREPARED = "prepared";
 
     private static final String UNFINISHED = "prepared.tmp";
 
-    /** Written and synced in steps, so that the disk never has much of it to write while a group waits. */
+    /** Zeros are synced in steps so that an append's fsync never queues behind much data. */
     private static final int STEP_BYTES = 1 << 20;
 
     private final FileSystem files;
@@ -44,14 +44,14 @@ final class SegmentPreparer implements AutoCloseable {
         this.helper = helper;
     }
 
-    /** Starts to write a file of {@code bytes} zeros unless there is one or one is being written. Log thread. */
+    /** Starts preallocating a file, unless one exists or is in progress. */
     void prepare(int bytes) {
         if (running == null) {
             running = CompletableFuture.runAsync(() -> write(bytes), helper);
         }
     }
 
-    /** Whether a prepared file is there for the taking. Never waits. Log thread. */
+    /** Returns whether a preallocated file is available. Does not block. */
     boolean isReady() throws IOException {
         if (running != null && !running.isDone()) {
             return false;
@@ -70,7 +70,7 @@ final class SegmentPreparer implements AutoCloseable {
             if (usable != 0 && usable < 2L * bytes) {
                 throw new IOException("only " + usable + " bytes are free, the segment needs " + bytes);
             }
-            // Memory that is given back at once: an idle server collects its garbage after minutes.
+            // An arena frees the memory at once; an idle server may not run a GC for minutes.
             try (Arena memory = Arena.ofConfined();
                     FileHandle file = files.open(directory.resolve(UNFINISHED), OpenMode.OVERWRITE)) {
                 ByteBuffer zeros = memory.allocate(STEP_BYTES).asByteBuffer();
@@ -83,22 +83,22 @@ final class SegmentPreparer implements AutoCloseable {
                 files.rename(directory.resolve(UNFINISHED), directory.resolve(PREPARED));
             }
         } catch (IOException e) {
-            // The log goes on with files that grow; if the disk is full it will find out by itself.
-            LOG.warn("could not prepare the next log segment: {}", e.toString());
+            // The log falls back to growing files, and detects a full disk by itself.
+            LOG.warn("failed to preallocate the next log segment: {}", e.toString());
             removeUnfinished();
         }
     }
 
-    /** What was written of it may be the last room that the disk has. */
+    /** The partial file may occupy the last free space. */
     private void removeUnfinished() {
         try {
             files.deleteIfExists(directory.resolve(UNFINISHED));
         } catch (IOException e) {
-            LOG.warn("could not remove an unfinished log segment: {}", e.toString());
+            LOG.warn("failed to delete an unfinished log segment: {}", e.toString());
         }
     }
 
-    /** Waits for the helper. */
+    /** Stops the preallocation and waits for it to end. */
     @Override
     public void close() {
         stopped = true;

@@ -11,21 +11,20 @@ import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 
 /**
- * Reads a segment through once when the log is opened and decides where it ends. Owned by the thread that opens the
- * log.
+ * Scans a segment when the log is opened and determines where it ends. Not thread-safe.
  *
- * <p>The records of a segment end at the first place where there is no whole record. What may follow depends:
+ * <p>The records end at the first offset without a valid record. What follows is one of:
  *
  * <ul>
- * <li>zeros to the end of the file: the prepared rest, nothing is wrong; <li>anything else, in the last segment, with
- * no whole record of a <em>later</em> group behind it: a write that a crash has torn. No sync of it ever returned, so
- * nobody was told that it is durable. It is cut. <li>anything else: the place was once durable and is no longer what it
- * was. The log is corrupt.
+ *   <li>Zeros to the end of the file: preallocated space.
+ *   <li>Other bytes in the last segment, with no valid record of a <em>later</em> group after them: a torn write. Its
+ *       fsync never returned and it was never acknowledged, so it is truncated.
+ *   <li>Anything else: durable bytes have changed, and the log is corrupt.
  * </ul>
  *
- * <p>Example: groups {@code [1 2][3 4 5]}, and the first page of the second group is missing on disk. Record 5 is
- * whole, but it belongs to the group that starts at record 3, so it does not prove that 3 was durable: the log ends
- * with 2. If record 2 were damaged instead, record 5 would prove that 2 had been durable: the member refuses to start.
+ * <p>Example: with groups {@code [1 2][3 4 5]}, the first page of the second group is lost. Record 5 is valid, but is
+ * in the same group as 3 and does not prove that 3 was durable, so the log ends at 2. If record 2 were invalid instead,
+ * record 5 would prove corruption.
  */
 final class SegmentRecovery {
     private final Segment segment;
@@ -44,7 +43,7 @@ final class SegmentRecovery {
         this.window = new Window(segment.file);
     }
 
-    /** Reads the segment and cuts a torn tail. Returns the term of its last record, or the term before it. */
+    /** Scans the segment and truncates a torn tail. Returns the term of the last record seen so far. */
     long recover(boolean isLast) throws IOException {
         long offset = SegmentHeader.BYTES;
         for (int size = recordAt(offset); size > 0; size = recordAt(offset)) {
@@ -58,7 +57,7 @@ final class SegmentRecovery {
                         describedName,
                         offset,
                         "entry " + (segment.lastIndex() + 1) + " is damaged"
-                                + (proof >= 0 ? ", but a later one at offset " + proof + " is whole" : ""));
+                                + (proof >= 0 ? ", but a later one at offset " + proof + " is valid" : ""));
             }
             segment.file.setSize(offset);
             segment.file.sync();
@@ -77,7 +76,7 @@ final class SegmentRecovery {
             throw new LogCorruptException(
                     describedName,
                     offset,
-                    "entry " + index + " of term " + term + " where entry " + expected + " belongs");
+                    "expected entry " + expected + ", found entry " + index + " of term " + term);
         }
         previousTerm = term;
         previousGroup = group;
@@ -87,7 +86,7 @@ final class SegmentRecovery {
         segment.added((int) offset, size);
     }
 
-    /** The size of the whole record at {@code offset}, or 0 if there is none. */
+    /** Returns the size of the valid record at {@code offset}, or 0 if there is none. */
     private int recordAt(long offset) throws IOException {
         if (!window.has(offset, LogRecord.HEADER_BYTES)) {
             return 0;
@@ -99,7 +98,7 @@ final class SegmentRecovery {
         return LogRecord.isWhole(window.buffer(), window.at(offset)) ? LogRecord.PREFIX_BYTES + length : 0;
     }
 
-    /** The offset of a whole record behind {@code bad} whose group began behind it, or -1. */
+    /** Returns the offset of a valid record whose group starts after {@code bad}, or -1. */
     private long laterGroupBehind(long bad) throws IOException {
         long lowest = segment.lastIndex() + 1;
         long highest = lowest + (window.fileSize() - bad) / LogRecord.HEADER_BYTES;
@@ -118,7 +117,7 @@ final class SegmentRecovery {
         return -1;
     }
 
-    /** A view of a file that moves forward with large sequential reads. Owned by the thread that opens the log. */
+    /** A sliding window over a file, filled by large sequential reads. */
     private static final class Window {
         private static final int READ_BYTES = 1 << 20;
         private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(4096);
@@ -127,7 +126,7 @@ final class SegmentRecovery {
         private final long fileSize;
         private ByteBuffer buffer;
 
-        /** The offset in the file of the buffer's first byte. */
+        /** File offset of the buffer's first byte. */
         private long start;
 
         Window(FileHandle file) throws IOException {
@@ -140,7 +139,7 @@ final class SegmentRecovery {
             return fileSize;
         }
 
-        /** Makes the bytes {@code offset} to {@code offset + bytes} available; false if the file ends before. */
+        /** Loads {@code [offset, offset + bytes)} into the buffer. Returns false if the file is too short. */
         boolean has(long offset, int bytes) throws IOException {
             if (offset + bytes > fileSize) {
                 return false;
@@ -151,17 +150,15 @@ final class SegmentRecovery {
             return true;
         }
 
-        /** The buffer that holds what {@link #has} was asked for. */
         ByteBuffer buffer() {
             return buffer;
         }
 
-        /** The place of a file offset in {@link #buffer}. */
+        /** Converts a file offset to an index into {@link #buffer}. */
         int at(long offset) {
             return (int) (offset - start);
         }
 
-        /** Whether there is nothing but zeros from an offset to the end of the file. */
         boolean isZeroFrom(long offset) throws IOException {
             for (long at = offset; at < fileSize; ) {
                 has(at, 1);

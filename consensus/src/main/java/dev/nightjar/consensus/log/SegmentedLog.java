@@ -23,12 +23,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The consensus log: entries {@code firstIndex} to {@code lastIndex} without gaps, in segment files. Written by one
- * thread (the engine's log thread); {@link #read}, {@link #firstIndex} and {@link #lastIndex} may be called by any
- * thread.
+ * The Raft log: the contiguous entries {@code firstIndex} to {@code lastIndex}, stored in segment files. Modified only
+ * by JRaft's log thread; any thread may call {@link #read}, {@link #firstIndex} and {@link #lastIndex}.
  *
- * <p>After the first error of a write or a sync the log is failed for good: what is on disk is then unknown, and a
- * second sync that succeeds would prove nothing.
+ * <p>The first failed write or fsync fails the log permanently, because the state on disk is then unknown and a later
+ * successful fsync would prove nothing.
  */
 public final class SegmentedLog implements Closeable {
     private static final Logger LOG = LoggerFactory.getLogger(SegmentedLog.class);
@@ -39,7 +38,7 @@ public final class SegmentedLog implements Closeable {
     private final ReadAhead readAhead = new ReadAhead();
     private final Executor helper;
 
-    /** The segments in order, never empty. Replaced as a whole by the log thread. */
+    /** In log order and never empty. Copy-on-write. */
     private volatile Segment[] segments;
 
     private volatile long firstIndex;
@@ -47,7 +46,7 @@ public final class SegmentedLog implements Closeable {
     private volatile long lastTerm;
     private volatile @Nullable Throwable failure;
 
-    /** The removals on the helper, one after another. */
+    /** The chain of background deletions. */
     private CompletableFuture<Void> removing = CompletableFuture.completedFuture(null);
 
     private SegmentedLog(
@@ -68,10 +67,10 @@ public final class SegmentedLog implements Closeable {
     }
 
     /**
-     * Opens the log of a directory, or makes an empty one whose next index is 1.
+     * Opens the log in an existing directory, or creates an empty one whose next index is 1.
      *
-     * @param listener sees the entries that are no ordinary commands
-     * @throws LogCorruptException if a file is damaged in a way that no crash explains
+     * @param listener receives, in order, the entries whose type is not {@link LogRecord#COMMAND}
+     * @throws LogCorruptException if a file is damaged in a way that a crash cannot explain
      */
     public static SegmentedLog open(FileSystem files, Path path, LogOptions options, Consumer<LogRecord> listener)
             throws IOException {
@@ -91,7 +90,7 @@ public final class SegmentedLog implements Closeable {
         }
     }
 
-    /** Whether a directory with files of these names holds a log, complete or not. */
+    /** Returns whether any of these file names belongs to a log, complete or not. */
     public static boolean existsAmong(Collection<String> names) {
         return names.stream().anyMatch(SegmentDirectory::isLogFile);
     }
@@ -127,27 +126,26 @@ public final class SegmentedLog implements Closeable {
         return term;
     }
 
-    /** The index of the oldest entry that counts; {@code lastIndex() + 1} if there is none. */
+    /** Returns the index of the oldest entry, or {@code lastIndex() + 1} if the log is empty. */
     public long firstIndex() {
         return firstIndex;
     }
 
-    /** The index of the newest entry. */
     public long lastIndex() {
         return tail().lastIndex();
     }
 
-    /** The term of the newest entry found when the log was opened, 0 if there was none. */
+    /** Returns the term of the last entry when the log was opened, or 0 if there was none. */
     public long recoveredTerm() {
         return recoveredTerm;
     }
 
-    /** The term of the entry that was appended last; not lowered by truncation. */
+    /** Returns the term of the most recently appended entry. Truncation does not lower it. */
     public long lastTerm() {
         return lastTerm;
     }
 
-    /** Reads an entry, or returns null if the log does not hold it. */
+    /** Returns an entry, or null if it is not in the log. */
     public @Nullable LogRecord read(long index) throws IOException {
         Segment[] all = segments;
         int i = all.length - 1;
@@ -163,15 +161,15 @@ public final class SegmentedLog implements Closeable {
             return readAhead.read(segment, offset, index, () -> directory.describe(segment));
         } catch (IOException e) {
             if (index < firstIndex) {
-                return null; // its file was being removed
+                return null; // the segment was deleted concurrently
             }
             throw e;
         }
     }
 
     /**
-     * Appends a group of entries that follow {@link #lastIndex}. They are durable when this returns. If it throws, none
-     * of them may be taken for durable and the log takes no more.
+     * Durably appends entries that follow {@link #lastIndex}. On failure, none of them is known to be durable and the
+     * log rejects further changes.
      */
     public void append(List<LogRecord> entries) throws IOException {
         change(() -> {
@@ -181,7 +179,7 @@ public final class SegmentedLog implements Closeable {
             writer.begin(tail.endOffset());
             for (LogRecord entry : entries) {
                 if (entry.index() != next++) {
-                    throw new IllegalArgumentException("entry " + entry.index() + " where " + (next - 1) + " belongs");
+                    throw new IllegalArgumentException("expected entry " + (next - 1) + ", got " + entry.index());
                 }
                 if (!tail.hasRoom(
                         writer.position(), LogRecord.sizeOf(entry.payload().remaining()))) {
@@ -212,10 +210,10 @@ public final class SegmentedLog implements Closeable {
     }
 
     /**
-     * Forgets the entries below {@code index}, durably. If none is left the next entry is {@code index}.
+     * Durably removes the entries below {@code index}. If none remains, the next entry is {@code index}.
      *
-     * <p>Their segments go with the next cut or at the next start: a reader that was on its way to one of them still
-     * gets it. If no entry is left they go at once.
+     * <p>Their segments are deleted by the next call or the next start, so that reads in progress still succeed. If no
+     * entry remains they are deleted at once.
      */
     public void truncatePrefix(long index) throws IOException {
         if (index > lastIndex() + 1) {
@@ -229,7 +227,7 @@ public final class SegmentedLog implements Closeable {
             Segment tail = tail();
             boolean emptied = index > tail.lastIndex();
             if (emptied && tail.endOffset() > LogOptions.FIRST_SEGMENT_BYTES) {
-                // Else it would take its room for as long as nothing comes, which on a full disk may be for ever.
+                // Otherwise the segment would hold its space until the next append, which a full disk may never allow.
                 roll(tail);
             }
             directory.moveFirst(index);
@@ -244,7 +242,7 @@ public final class SegmentedLog implements Closeable {
         });
     }
 
-    /** Forgets the entries behind {@code index}, durably. */
+    /** Durably removes the entries after {@code index}. */
     public void truncateSuffix(long index) throws IOException {
         if (index < firstIndex - 1) {
             throw new IllegalArgumentException("cannot keep entry " + index + " of a log that starts at " + firstIndex);
@@ -262,7 +260,7 @@ public final class SegmentedLog implements Closeable {
         });
     }
 
-    /** Forgets all entries, durably; the next one is {@code index}. */
+    /** Durably removes all entries. The next entry is {@code index}. */
     public void reset(long index) throws IOException {
         change(() -> {
             Segment[] old = segments;
@@ -274,7 +272,7 @@ public final class SegmentedLog implements Closeable {
     }
 
     /**
-     * Removes segments that no longer count, from the oldest on. What a crash leaves of them goes at the next start.
+     * Deletes obsolete segments in the background, oldest first. After a crash, the next start deletes the remainder.
      */
     private void removeLater(List<Segment> gone) {
         removing = removing.thenRunAsync(
@@ -285,7 +283,7 @@ public final class SegmentedLog implements Closeable {
                             directory.removeInParts(segment);
                         }
                     } catch (IOException e) {
-                        LOG.warn("could not remove a log segment that is no longer needed: {}", e.toString());
+                        LOG.warn("failed to delete an obsolete log segment: {}", e.toString());
                     }
                 },
                 helper);
@@ -299,7 +297,7 @@ public final class SegmentedLog implements Closeable {
     private void change(Change change) throws IOException {
         Throwable earlier = failure;
         if (earlier != null) {
-            throw new IOException("the log has failed before", earlier);
+            throw new IOException("the log has already failed", earlier);
         }
         try {
             change.run();
@@ -309,12 +307,10 @@ public final class SegmentedLog implements Closeable {
         }
     }
 
-    /** A step of the log thread that may fail. */
     private interface Change {
         void run() throws IOException;
     }
 
-    /** Closes all files. */
     @Override
     public void close() throws IOException {
         preparer.close();

@@ -15,15 +15,15 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A small file that is replaced as a whole: after a crash it holds the old content or the new one. Owned by one thread
- * at a time. Layout: magic, version, length, CRC32C of the content (4 bytes each), content.
+ * A small file that is replaced atomically: after a crash it has either the old or the new content. Not thread-safe.
+ *
+ * <p>Layout: magic, version, length and CRC32C of the content (4 bytes each), then the content.
  */
 public final class StateFile {
     private static final int MAGIC = 0x4e4a_5346; // "NJSF"
     private static final int VERSION = 1;
     private static final int HEADER_BYTES = 16;
 
-    /** State files hold a few numbers and names. */
     static final int MAX_CONTENT_BYTES = 4096;
 
     private final FileSystem files;
@@ -36,12 +36,12 @@ public final class StateFile {
         this.sync = sync;
     }
 
-    /** The name of the file as an operator knows it. */
+    /** Returns the path, for error messages. */
     public String describe() {
         return path.toString();
     }
 
-    /** The content, or null if the file was never written. */
+    /** Returns the content, or null if the file does not exist. */
     public byte @Nullable [] read() throws IOException {
         if (!files.exists(path)) {
             return null;
@@ -72,10 +72,10 @@ public final class StateFile {
         return content;
     }
 
-    /** Replaces the content. It is durable when this returns. */
+    /** Replaces the content, durably if the file was created with {@code sync}. */
     public void write(byte[] content) throws IOException {
         if (content.length > MAX_CONTENT_BYTES) {
-            throw new IllegalArgumentException("state of " + content.length + " bytes");
+            throw new IllegalArgumentException("content too large: " + content.length + " bytes");
         }
         ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + content.length);
         bytes.putInt(MAGIC).putInt(VERSION).putInt(content.length).putInt(checksum(content));

@@ -3,10 +3,10 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * The consensus log on disk. Purpose: append groups of entries durably with one write and one sync each, give old
- * entries back, cut the log at either end, and tell a torn tail from damage after a crash. Written by the engine's log
- * thread, read by any thread. Of the project it knows {@code consensus} alone, for its observer and its exception.
- * Start reading at {@link dev.nightjar.consensus.log.SegmentedLog}.
+ * The Raft log on disk. It appends a group of entries with one write and one fsync, truncates at either end, and
+ * distinguishes a torn write from corruption after a crash. It does not depend on JRaft.
+ *
+ * <p>Start with {@link dev.nightjar.consensus.log.SegmentedLog}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.consensus.log;

@@ -25,21 +25,20 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A directory in memory that behaves like the worst disk that keeps its promises: what was not synced may be lost at a
- * crash, in any order and in pieces; names last only after a sync of the directory. It can fail, write half, or crash
- * at a chosen step.
+ * An in-memory directory for crash tests of the Raft log; parent paths are ignored. On power loss, unsynced sectors are
+ * lost in any order, and directory changes survive only if they were synced or by chance. A fault can be injected at
+ * any step. Thread-safe.
  */
 public final class HostileFiles implements FileSystem {
-    /** What a disk writes as a whole. */
+    /** The unit of atomic writes. */
     static final int SECTOR_BYTES = 512;
 
-    /** What happens at the chosen step. */
     public enum Fault {
         /** The step fails and has no effect. */
         ERROR,
-        /** A write writes half and fails; any other step fails. */
+        /** A write fails after half of its bytes; any other step just fails. */
         SHORT,
-        /** The step and all after it fail, as if the power had gone before it. */
+        /** The step and all later ones fail, as after power loss. */
         CRASH
     }
 
@@ -54,58 +53,50 @@ public final class HostileFiles implements FileSystem {
     private long bytesRead;
     private long syncs;
 
-    /** Number of steps that changed something, so far. */
+    /** Returns the number of mutating operations so far. */
     public synchronized int steps() {
         return steps;
     }
 
-    /** Number of reads so far. */
     public synchronized long reads() {
         return reads;
     }
 
-    /** Number of syncs of files so far. */
     public synchronized long syncs() {
         return syncs;
     }
 
-    /** Number of bytes read so far. */
     public synchronized long bytesRead() {
         return bytesRead;
     }
 
-    /** Lets the step with this number (from 0) go wrong. */
+    /** Injects a fault into a step, counted from 0. */
     public synchronized void failAt(int step, Fault what) {
         faultStep = step;
         fault = what;
     }
 
-    /** Lets the next step go wrong. */
     public synchronized void failNext(Fault what) {
         failAt(steps, what);
     }
 
-    /** The content of a file as it reads now. */
     public synchronized byte[] content(String name) throws IOException {
         return inode(name).current.clone();
     }
 
-    /** Replaces the content of a file, as if a disk had lost its memory. */
+    /** Overwrites a file, including its durable content. */
     public synchronized void damage(String name, byte[] content) throws IOException {
         inode(name).current = content.clone();
         inode(name).durable = content.clone();
     }
 
-    /** Removes a file behind the log's back. */
+    /** Durably removes a file without counting a step. */
     public synchronized void lose(String name) {
         names.remove(name);
         durableNames.remove(name);
     }
 
-    /**
-     * What a new process finds after a power cut now. Everything synced is there; of the rest, what {@code random}
-     * says.
-     */
+    /** Returns the state after power loss: all synced data and a random part of the unsynced data. */
     public synchronized HostileFiles afterPowerCut(Random random) {
         HostileFiles after = new HostileFiles();
         Map<String, Inode> found = durableNames;
@@ -117,7 +108,7 @@ public final class HostileFiles implements FileSystem {
         return after;
     }
 
-    /** What a new process finds after the old one was killed now: everything, for the system has it all. */
+    /** Returns the state after a process kill, which loses nothing. */
     public synchronized HostileFiles afterKill() {
         HostileFiles after = new HostileFiles();
         names.forEach((name, inode) -> after.put(name, inode.current));
@@ -132,15 +123,15 @@ public final class HostileFiles implements FileSystem {
         durableNames.put(name, inode);
     }
 
-    /** Counts a step; returns true if it is to be done by half. */
+    /** Counts a step and returns whether it must be a short write. */
     private boolean step() throws IOException {
         if (crashed) {
-            throw new IOException("the power is gone");
+            throw new IOException("power is off");
         }
         boolean wrong = steps++ == faultStep;
         if (wrong && fault == Fault.CRASH) {
             crashed = true;
-            throw new IOException("the power goes");
+            throw new IOException("power lost");
         }
         if (wrong && fault == Fault.ERROR) {
             throw new IOException("no space left on device");
@@ -167,7 +158,7 @@ public final class HostileFiles implements FileSystem {
         notifyAll();
     }
 
-    /** Waits until the names of the files are as wanted; the test's own limit ends a wait in vain. */
+    /** Waits until the file names match. Relies on the test's timeout. */
     public synchronized void awaitNames(Predicate<List<String>> wanted) throws InterruptedException {
         while (!wanted.test(list())) {
             wait(1000);
@@ -242,12 +233,12 @@ public final class HostileFiles implements FileSystem {
         return String.valueOf(path.getFileName());
     }
 
-    /** A file's bytes: as they read, and as they are on the disk. */
+    /** The cached and the durable content of a file. */
     private static final class Inode {
         private byte[] current = {};
         private byte[] durable = {};
 
-        /** Each sector is old or new, one by one, and so is the size. A cut comes as a whole or not at all. */
+        /** The size and each sector are independently old or new. A truncation is atomic. */
         byte[] afterPowerCut(Random random) {
             int size = random.nextBoolean() ? current.length : durable.length;
             byte[] after = new byte[size];
@@ -263,7 +254,6 @@ public final class HostileFiles implements FileSystem {
         }
     }
 
-    /** An open file. */
     private final class HostileFile implements FileHandle {
         private @Nullable Inode inode;
 

@@ -14,14 +14,14 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 /**
- * Cuts the power at every step of many random histories. Whatever an operation has promised before the cut must be true
- * after it; the operation under way may have happened, in part or not at all.
+ * Injects power loss at every step of random operation sequences. Completed operations must survive; the interrupted
+ * one may be applied fully, partly or not at all.
  */
 class LogCrashTest {
     private static final int HISTORIES = 15;
     private static final int OPERATIONS = 30;
 
-    /** What the log must hold: the term of each entry. */
+    /** The expected log content. */
     private static final class Model {
         private final TreeMap<Long, Long> terms = new TreeMap<>();
         private long first = 1;
@@ -33,7 +33,7 @@ class LogCrashTest {
     }
 
     @Test
-    void nothing_promised_is_lost_wherever_the_power_goes() throws Exception {
+    void acknowledged_operations_survive_power_loss_at_any_step() throws Exception {
         long seed = Long.getLong("nightjar.seed", System.nanoTime());
         try {
             for (int i = 0; i < HISTORIES; i++) {
@@ -59,7 +59,7 @@ class LogCrashTest {
         }
     }
 
-    /** Opens after the cut; cuts the power again while that repairs the log; opens again. */
+    /** Injects a second power loss during recovery, then recovers again. */
     private static void checkTwice(HostileFiles after, Model model, Operation underWay, long seed) throws IOException {
         HostileFiles again = after.afterKill();
         again.failAt((int) Math.floorMod(seed, 4L), HostileFiles.Fault.CRASH);
@@ -109,7 +109,7 @@ class LogCrashTest {
         }
     }
 
-    /** Runs a history; returns the operation that the power cut has hit. */
+    /** Runs random operations and returns the one that power loss interrupted. */
     private static Operation run(HostileFiles files, Random random, Model model) {
         Operation underWay = new Operation.None();
         try (SegmentedLog log = Logs.open(files)) {
@@ -167,7 +167,6 @@ class LogCrashTest {
         }
     }
 
-    /** A step of a history. */
     private sealed interface Operation {
         record None() implements Operation {}
 

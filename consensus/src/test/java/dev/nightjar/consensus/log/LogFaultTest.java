@@ -24,7 +24,7 @@ class LogFaultTest {
 
     @ParameterizedTest
     @EnumSource(HostileFiles.Fault.class)
-    void after_an_error_the_log_takes_no_more_and_keeps_what_it_promised(HostileFiles.Fault fault) throws Exception {
+    void io_error_fails_the_log_and_keeps_acknowledged_entries(HostileFiles.Fault fault) throws Exception {
         HostileFiles whole = new HostileFiles();
         fill(whole);
         boolean failedOnce = false;
@@ -41,7 +41,7 @@ class LogFaultTest {
         assertThat(failedOnce).isTrue();
     }
 
-    /** Appends 50 groups of four, or until it fails; returns the last index that was promised. */
+    /** Appends 50 groups of four entries, stopping at a failure. Returns the last acknowledged index. */
     private static long fill(HostileFiles files) throws IOException {
         long promised = 0;
         SegmentedLog log;
@@ -59,10 +59,10 @@ class LogFaultTest {
             long next = promised + 1;
             assertThatThrownBy(() -> log.append(Logs.group(next, 4, 1)))
                     .isInstanceOf(IOException.class)
-                    .hasMessage("the log has failed before");
-            assertThatThrownBy(() -> log.truncateSuffix(0)).hasMessage("the log has failed before");
-            assertThatThrownBy(() -> log.truncatePrefix(1)).hasMessage("the log has failed before");
-            assertThatThrownBy(() -> log.reset(1)).hasMessage("the log has failed before");
+                    .hasMessage("the log has already failed");
+            assertThatThrownBy(() -> log.truncateSuffix(0)).hasMessage("the log has already failed");
+            assertThatThrownBy(() -> log.truncatePrefix(1)).hasMessage("the log has already failed");
+            assertThatThrownBy(() -> log.reset(1)).hasMessage("the log has already failed");
             assertThat(log.lastIndex()).isBetween(promised, promised + 4);
         } finally {
             log.close();
@@ -71,7 +71,7 @@ class LogFaultTest {
     }
 
     @Test
-    void a_full_disk_in_the_helper_does_not_stop_the_log() throws Exception {
+    void failed_preallocation_does_not_fail_the_log() throws Exception {
         HostileFiles files = new HostileFiles();
         HelperDiskFull full = new HelperDiskFull(files);
         try (SegmentedLog log = Logs.open(full)) {
@@ -87,7 +87,7 @@ class LogFaultTest {
     }
 
     @Test
-    void without_sync_a_log_survives_a_kill_and_never_waits_for_the_disk() throws Exception {
+    void log_without_fsync_never_syncs_appends_and_survives_a_kill() throws Exception {
         HostileFiles files = new HostileFiles();
         LogOptions options = new LogOptions(Logs.SEGMENT_BYTES, false, System::nanoTime, LogObserver.NONE, task -> {});
         try (SegmentedLog log = SegmentedLog.open(files, Logs.DIRECTORY, options, entry -> {})) {
@@ -104,7 +104,7 @@ class LogFaultTest {
     }
 
     @Test
-    void a_state_too_large_for_its_file_is_refused() throws Exception {
+    void oversized_state_file_content_is_rejected() throws Exception {
         StateFile file = new StateFile(new HostileFiles(), Logs.DIRECTORY.resolve("state"), true);
         file.write(new byte[StateFile.MAX_CONTENT_BYTES]);
         assertThat(file.read()).hasSize(StateFile.MAX_CONTENT_BYTES);
@@ -113,7 +113,7 @@ class LogFaultTest {
     }
 
     @Test
-    void a_length_that_no_record_can_have_asks_for_no_memory() throws Exception {
+    void invalid_record_length_causes_no_allocation() throws Exception {
         HostileFiles files = new HostileFiles();
         try (SegmentedLog log = Logs.open(files)) {
             log.append(Logs.group(1, 2, 1));

@@ -15,9 +15,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What tests of the log share. */
+/** Helpers for tests of the Raft log. */
 final class Logs {
-    /** Small segments: a handful of groups fills one. */
+    /** Small enough for a few groups to fill a segment. */
     static final int SEGMENT_BYTES = 4096;
 
     /** The log directory on a {@link HostileFiles}, which ignores it. */
@@ -37,7 +37,7 @@ final class Logs {
         return new LogRecord(index, term, LogRecord.COMMAND, ByteBuffer.wrap(payload.getBytes(StandardCharsets.UTF_8)));
     }
 
-    /** A group of entries whose payload tells index and term. */
+    /** Returns entries whose payloads are derived from their index and term. */
     static List<LogRecord> group(long first, int count, long term) {
         List<LogRecord> group = new ArrayList<>();
         for (long index = first; index < first + count; index++) {
@@ -54,7 +54,7 @@ final class Logs {
         return StandardCharsets.UTF_8.decode(entry.payload().duplicate()).toString();
     }
 
-    /** Checks that the log holds exactly the entries {@code first} to {@code last} as {@link #group} makes them. */
+    /** Asserts that the log holds exactly the entries {@code first} to {@code last}, as created by {@link #group}. */
     static void assertHolds(SegmentedLog log, long first, long last) throws IOException {
         assertThat(log.firstIndex()).isEqualTo(first);
         assertThat(log.lastIndex()).isEqualTo(last);
@@ -69,7 +69,6 @@ final class Logs {
         assertThat(log.read(last + 1)).isNull();
     }
 
-    /** The newest segment's file. */
     static String lastSegment(HostileFiles files) {
         return files.list().stream()
                 .filter(SegmentHeader::isSegmentName)

@@ -21,7 +21,7 @@ class SegmentedLogTest {
     private final HostileFiles files = new HostileFiles();
 
     @Test
-    void a_fresh_log_is_empty_and_starts_at_one() throws Exception {
+    void new_log_is_empty_and_starts_at_index_one() throws Exception {
         try (SegmentedLog log = Logs.open(files)) {
             Logs.assertHolds(log, 1, 0);
         }
@@ -31,7 +31,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void entries_are_read_back_before_and_after_a_restart_across_segments() throws Exception {
+    void entries_survive_a_restart_across_segments() throws Exception {
         try (SegmentedLog log = Logs.open(files)) {
             for (int i = 0; i < 100; i++) {
                 log.append(Logs.group(1 + 3L * i, 3, 1 + i / 10));
@@ -47,7 +47,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void a_group_larger_than_buffer_and_segment_is_one_group() throws Exception {
+    void group_larger_than_buffer_and_segment_is_durable() throws Exception {
         byte[] large = new byte[3 << 20];
         new Random(1).nextBytes(large);
         try (SegmentedLog log = Logs.open(files)) {
@@ -64,7 +64,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void an_entry_that_could_not_be_read_back_is_not_written() throws Exception {
+    void oversized_entry_is_rejected() throws Exception {
         try (SegmentedLog log = Logs.open(files)) {
             ByteBuffer huge = ByteBuffer.allocate(LogRecord.MAX_PAYLOAD_BYTES + 1);
             assertThatThrownBy(() -> log.append(List.of(new LogRecord(1, 1, LogRecord.COMMAND, huge))))
@@ -73,7 +73,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void entries_that_are_no_commands_are_shown_when_the_log_is_opened() throws Exception {
+    void open_reports_entries_that_are_not_commands() throws Exception {
         try (SegmentedLog log = Logs.open(files)) {
             log.append(Logs.group(1, 4, 1));
             log.append(List.of(new LogRecord(5, 1, (byte) 2, ByteBuffer.wrap(new byte[] {7}))));
@@ -86,7 +86,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void a_cut_suffix_does_not_come_back() throws Exception {
+    void suffix_truncation_is_durable() throws Exception {
         try (SegmentedLog log = Logs.open(files)) {
             for (int i = 0; i < 50; i++) {
                 log.append(Logs.group(1 + 4L * i, 4, 1));
@@ -108,7 +108,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void the_first_index_survives_a_restart_and_dead_segments_go() throws Exception {
+    void prefix_truncation_is_durable_and_restart_deletes_obsolete_segments() throws Exception {
         try (SegmentedLog log = Logs.open(files)) {
             for (int i = 0; i < 100; i++) {
                 log.append(Logs.group(1 + 4L * i, 4, 1));
@@ -125,7 +125,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void a_large_last_segment_goes_when_nothing_in_it_counts() throws Exception {
+    void large_last_segment_is_deleted_when_all_its_entries_are_truncated() throws Exception {
         ByteBuffer large = ByteBuffer.allocate(LogOptions.FIRST_SEGMENT_BYTES);
         try (SegmentedLog log = Logs.open(files)) {
             log.append(List.of(new LogRecord(1, 1, LogRecord.COMMAND, large)));
@@ -142,7 +142,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void a_slow_reader_of_a_cut_entry_still_gets_it_until_the_next_cut() throws Exception {
+    void truncated_entries_stay_readable_until_the_next_prefix_truncation() throws Exception {
         try (SegmentedLog log = Logs.open(files)) {
             for (int i = 0; i < 100; i++) {
                 log.append(Logs.group(1 + 4L * i, 4, 1));
@@ -160,7 +160,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void a_prefix_cut_behind_the_end_moves_the_log() throws Exception {
+    void prefix_truncation_past_the_end_resets_the_log() throws Exception {
         try (SegmentedLog log = Logs.open(files)) {
             log.append(Logs.group(1, 10, 1));
             log.truncatePrefix(1000);
@@ -173,7 +173,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void reset_drops_everything() throws Exception {
+    void reset_removes_all_entries() throws Exception {
         try (SegmentedLog log = Logs.open(files)) {
             for (int i = 0; i < 50; i++) {
                 log.append(Logs.group(1 + 4L * i, 4, 1));
@@ -189,7 +189,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void what_was_read_before_a_cut_is_not_given_out_after_it() throws Exception {
+    void suffix_truncation_invalidates_the_read_cache() throws Exception {
         try (SegmentedLog log = Logs.open(files)) {
             log.append(Logs.group(1, 20, 1));
             Logs.assertHolds(log, 1, 20);
@@ -203,7 +203,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void reading_in_order_takes_few_reads_and_reading_at_random_reads_little() throws Exception {
+    void sequential_reads_are_prefetched_and_random_reads_are_not() throws Exception {
         LogOptions options = new LogOptions(4 << 20, true, System::nanoTime, LogObserver.NONE, Runnable::run);
         try (SegmentedLog log = SegmentedLog.open(files, Logs.DIRECTORY, options, entry -> {})) {
             for (int i = 0; i < 100; i++) {
@@ -221,16 +221,16 @@ class SegmentedLogTest {
     }
 
     @Test
-    void an_entry_out_of_order_fails_the_log() throws Exception {
+    void out_of_order_entry_fails_the_log() throws Exception {
         try (SegmentedLog log = Logs.open(files)) {
             log.append(Logs.group(1, 2, 1));
             assertThatThrownBy(() -> log.append(Logs.group(4, 1, 1))).isInstanceOf(IllegalArgumentException.class);
-            assertThatThrownBy(() -> log.append(Logs.group(3, 1, 1))).hasMessageContaining("has failed before");
+            assertThatThrownBy(() -> log.append(Logs.group(3, 1, 1))).hasMessageContaining("has already failed");
         }
     }
 
     @Test
-    void a_real_disk_holds_a_log_and_an_interrupted_reader_does_no_harm(@TempDir Path directory) throws Exception {
+    void interrupted_reader_does_not_close_a_real_file(@TempDir Path directory) throws Exception {
         List<Long> syncs = new ArrayList<>();
         LogObserver observer = new LogObserver() {
             @Override

@@ -15,7 +15,7 @@ import java.util.Random;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Damage at every byte of a log of three groups: {@code [1 2] [3 4 5] [6 7 8]} in one segment. */
+/** Corrupts every byte of a segment with the groups {@code [1 2] [3 4 5] [6 7 8]}. */
 class TornTailTest {
     private static final int GROUP_2 = 3;
     private static final int GROUP_3 = 6;
@@ -23,7 +23,7 @@ class TornTailTest {
 
     private final HostileFiles files = new HostileFiles();
 
-    /** Offset of each record, and of the end. Record i is at place i - 1. */
+    /** The offset of each record in order, then the end offset. */
     private final List<Integer> offsets = new ArrayList<>();
 
     private String segment = "";
@@ -54,7 +54,7 @@ class TornTailTest {
         return offsets.getLast();
     }
 
-    /** The last record that ends at or before an offset. */
+    /** Returns the index of the last record that ends at or before an offset. */
     private int wholeBefore(int offset) {
         int index = 0;
         while (index < LAST && offsets.get(index + 1) <= offset) {
@@ -80,24 +80,24 @@ class TornTailTest {
     }
 
     @Test
-    void a_file_cut_at_any_byte_ends_with_the_last_whole_record() throws Exception {
+    void truncated_file_recovers_to_the_last_complete_record() throws Exception {
         for (int cut = SegmentHeader.BYTES; cut < end(); cut++) {
             assertEndsWith(with(Arrays.copyOf(files.content(segment), cut)), wholeBefore(cut));
         }
     }
 
     @Test
-    void zeros_from_any_byte_of_the_last_group_end_the_log_there() throws Exception {
+    void zeroed_tail_of_the_last_group_is_truncated() throws Exception {
         for (int cut = start(GROUP_3); cut < end(); cut++) {
             byte[] content = files.content(segment);
             Arrays.fill(content, cut, end(), (byte) 0);
-            // A record that ends in zeros anyway is not damaged by more of them: ours end in a space.
+            // Payloads end in a space, so zeroing any suffix changes the record.
             assertEndsWith(with(content), wholeBefore(cut));
         }
     }
 
     @Test
-    void garbage_from_any_byte_of_the_last_group_ends_the_log_there() throws Exception {
+    void garbage_in_the_last_group_is_truncated() throws Exception {
         Random random = new Random(42);
         for (int cut = start(GROUP_3); cut < end(); cut++) {
             byte[] content = files.content(segment);
@@ -110,14 +110,14 @@ class TornTailTest {
     }
 
     @Test
-    void garbage_behind_the_end_is_cut() throws Exception {
+    void garbage_after_the_last_record_is_truncated() throws Exception {
         byte[] content = files.content(segment);
         content[end() + 700] = 1;
         assertEndsWith(with(content), LAST);
     }
 
     @Test
-    void a_lost_piece_of_the_last_group_ends_the_log_even_if_its_rest_is_there() throws Exception {
+    void hole_in_the_last_group_truncates_the_valid_records_after_it() throws Exception {
         for (int hole = start(GROUP_3); hole < start(LAST); hole++) {
             byte[] content = files.content(segment);
             content[hole] ^= 0x10;
@@ -126,7 +126,7 @@ class TornTailTest {
     }
 
     @Test
-    void a_flipped_bit_in_any_earlier_group_is_corruption_and_is_located() throws Exception {
+    void bit_flip_in_an_earlier_group_is_reported_with_file_and_offset() throws Exception {
         for (int hole = start(1); hole < start(GROUP_3); hole++) {
             byte[] content = files.content(segment);
             content[hole] ^= 0x01;
@@ -139,16 +139,16 @@ class TornTailTest {
     }
 
     @Test
-    void a_hole_of_zeros_in_an_earlier_group_is_corruption() throws Exception {
+    void zeroed_earlier_group_is_corruption() throws Exception {
         byte[] content = files.content(segment);
         Arrays.fill(content, start(GROUP_2), start(GROUP_3), (byte) 0);
         assertThatThrownBy(() -> Logs.open(with(content)))
                 .isInstanceOf(LogCorruptException.class)
-                .hasMessageContaining("entry 3 is damaged, but a later one at offset " + start(GROUP_3) + " is whole");
+                .hasMessageContaining("entry 3 is damaged, but a later one at offset " + start(GROUP_3) + " is valid");
     }
 
     @Test
-    void a_flipped_bit_anywhere_in_the_header_is_corruption() throws Exception {
+    void bit_flip_in_the_segment_header_is_corruption() throws Exception {
         for (int i = 0; i < SegmentHeader.BYTES; i++) {
             byte[] content = files.content(segment);
             content[i] ^= 0x40;
@@ -157,7 +157,7 @@ class TornTailTest {
     }
 
     @Test
-    void the_tail_of_a_segment_that_is_not_the_last_cannot_be_torn() throws Exception {
+    void invalid_tail_of_an_earlier_segment_is_corruption() throws Exception {
         try (SegmentedLog log = Logs.open(files)) {
             long index = LAST + 1;
             while (Logs.lastSegment(files).equals(segment)) {
@@ -172,13 +172,13 @@ class TornTailTest {
         content[last] ^= 1;
         HostileFiles damaged = with(content);
         assertThatThrownBy(() -> Logs.open(damaged)).isInstanceOf(LogCorruptException.class);
-        assertThat(damaged.content(segment)).as("evidence").isEqualTo(content);
+        assertThat(damaged.content(segment)).as("corrupt file is unchanged").isEqualTo(content);
         Arrays.fill(content, last - 40, content.length, (byte) 0);
         assertThatThrownBy(() -> Logs.open(with(content))).isInstanceOf(LogCorruptException.class);
     }
 
     @Test
-    void a_missing_segment_is_corruption() throws Exception {
+    void missing_segment_is_corruption() throws Exception {
         long index = LAST + 1;
         try (SegmentedLog log = Logs.open(files)) {
             while (files.list().stream().filter(SegmentHeader::isSegmentName).count() < 3) {
@@ -208,7 +208,7 @@ class TornTailTest {
     }
 
     @Test
-    void a_log_without_a_record_of_its_newest_segment_opens_and_gets_one() throws Exception {
+    void missing_last_file_is_recreated_by_the_next_append() throws Exception {
         files.lose("last");
         try (SegmentedLog log = Logs.open(files)) {
             Logs.assertHolds(log, 1, LAST);
@@ -218,13 +218,13 @@ class TornTailTest {
     }
 
     @Test
-    void a_flipped_bit_in_the_record_of_the_first_index_is_corruption() throws Exception {
+    void bit_flip_in_the_first_file_is_corruption() throws Exception {
         for (int i = 0; i < files.content("first").length; i++) {
             byte[] content = files.content("first");
             content[i] ^= 0x02;
             HostileFiles damaged = files.afterKill();
             damaged.damage("first", content);
-            assertThatThrownBy(() -> Logs.open(damaged)).isInstanceOf(java.io.IOException.class);
+            assertThatThrownBy(() -> Logs.open(damaged)).isInstanceOf(IOException.class);
         }
     }
 }

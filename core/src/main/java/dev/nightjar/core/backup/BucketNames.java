@@ -9,7 +9,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.charset.StandardCharsets;
 
-/** Names that etcd gives to buckets and to single keys in them. */
+/** The names of etcd's buckets and of well-known keys in them. */
 final class BucketNames {
 
     static final String ALARM = "alarm";
@@ -33,7 +33,7 @@ final class BucketNames {
     static final String STORAGE_VERSION = "storageVersion";
     static final String APPLIED_TERM = "term";
 
-    /** What is said of each member that was removed. */
+    /** The value stored for each removed member. */
     static final String REMOVED = "removed";
 
     /** Larger than a role with 100,000 permissions. */

@@ -16,19 +16,19 @@ import java.util.Arrays;
 import java.util.zip.CRC32C;
 
 /**
- * What etcd's tools tell of a snapshot.
+ * The result of {@code etcdutl snapshot status}.
  *
- * @param hash CRC-32C over the names, keys and values of all buckets, unsigned
- * @param revision of the newest change
- * @param keys that exist there
- * @param sizeBytes of the database
- * @param version of the form, empty before etcd 3.6
+ * @param hash unsigned CRC32C of the names, keys and values of all buckets
+ * @param revision revision of the newest change
+ * @param keys number of live keys
+ * @param sizeBytes size of the database
+ * @param version etcd's storage version, empty before 3.6
  */
 public record SnapshotFigures(long hash, long revision, long keys, long sizeBytes, String version) {
 
     private static final int PIECE_BYTES = 1 << 20;
 
-    /** Reads a database to its end and checks all its pages. */
+    /** Reads an entire database and verifies its pages. */
     public static SnapshotFigures read(Database database) throws IOException {
         CRC32C crc = new CRC32C();
         KeySet keys = new KeySet();
@@ -58,7 +58,7 @@ public record SnapshotFigures(long hash, long revision, long keys, long sizeByte
         }
     }
 
-    /** Notes a change and returns its revision. */
+    /** Applies a change to the key set and returns its revision. */
     private static long change(KeySet keys, byte[] key, MemorySegment value) throws IOException {
         RevisionKey change = RevisionKey.parse(key);
         byte[] changed = ProtoParser.parse(KeyValue.parser(), value.asByteBuffer())
@@ -73,10 +73,10 @@ public record SnapshotFigures(long hash, long revision, long keys, long sizeByte
     }
 
     /**
-     * Counts different keys in little memory: 16 to 32 bytes for each, whatever its length, as only hashes are kept.
-     * That two keys have the same one of 62 bits does not happen by chance. One thread.
+     * Counts distinct keys in 16 to 32 bytes each by storing only their 62-bit hashes; accidental collisions are
+     * negligible.
      *
-     * <p>The last bit of a slot tells whether the key is in the set; one that was removed keeps its slot.
+     * <p>The lowest bit of a slot says whether the key is present. A removed key keeps its slot.
      */
     private static final class KeySet {
 
@@ -133,7 +133,7 @@ public record SnapshotFigures(long hash, long revision, long keys, long sizeByte
             slots = more;
         }
 
-        /** Never 0, and with a last bit of 0. */
+        /** Returns a non-zero hash whose lowest bit is 0. */
         private static long hash(byte[] key) {
             long hash = key.length;
             for (byte next : key) {

@@ -11,8 +11,8 @@ import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 
 /**
- * A snapshot as {@code snapshot save} writes it: a database, and the SHA-256 of it. A database comes in whole sectors,
- * so the length tells whether there is a checksum. Stateless.
+ * The file written by {@code snapshot save}: a database followed by its SHA-256. A database is a whole number of
+ * sectors, so the file's length shows whether a checksum is present.
  */
 public final class SnapshotFile {
 
@@ -21,7 +21,7 @@ public final class SnapshotFile {
 
     private SnapshotFile() {}
 
-    /** A digest for the checksum of a snapshot. */
+    /** Returns a new digest for the trailing checksum. */
     public static MessageDigest digest() {
         try {
             return MessageDigest.getInstance("SHA-256");
@@ -30,21 +30,21 @@ public final class SnapshotFile {
         }
     }
 
-    /** Whether a file of this length ends with a checksum. */
+    /** Returns whether a file of this length ends with a checksum. */
     public static boolean hasChecksum(long bytes) {
         return bytes % SECTOR_BYTES == digest().getDigestLength();
     }
 
     /**
-     * The database in a file, whose checksum is right.
+     * Verifies the checksum and returns the database without it.
      *
-     * @throws IOException if it is not, or if there is none
+     * @throws IOException if the checksum is missing or wrong
      */
     public static MemorySegment checked(MemorySegment file) throws IOException {
         if (!hasChecksum(file.byteSize())) {
             throw new IOException(
-                    "the file has no checksum at its end: it is cut off, or a copy of a server's database, which"
-                            + " --skip-hash-check takes");
+                    "the file has no checksum at its end: it is truncated, or was copied from a data directory, which"
+                            + " requires --skip-hash-check");
         }
         MessageDigest digest = digest();
         long end = file.byteSize() - digest.getDigestLength();

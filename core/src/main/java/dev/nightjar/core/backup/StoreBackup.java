@@ -27,8 +27,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All that a store holds at one moment, as a database of etcd. Nothing is copied but leases and users: changes are read
- * where they lie, whatever is written, compacted or packed meanwhile. One thread at a time.
+ * A point-in-time view of a store, encoded as an etcd database. Only leases and auth data are copied; the history is
+ * pinned and read in place, unaffected by concurrent writes, compactions and segment merges. Not thread-safe.
  */
 public final class StoreBackup implements AutoCloseable {
 
@@ -42,7 +42,7 @@ public final class StoreBackup implements AutoCloseable {
         this.image = image;
     }
 
-    /** What belongs to one moment. */
+    /** The state captured between two apply batches. */
     private record Moment(
             PinnedHistory history,
             Lease[] leases,
@@ -52,7 +52,10 @@ public final class StoreBackup implements AutoCloseable {
             Set<Long> removedMembers,
             String version) {}
 
-    /** Takes one of the published state; to be closed. Not on the apply thread, which waits for the beginning of it. */
+    /**
+     * Captures the published state; the caller closes the result. Briefly blocks the apply thread, and must not be
+     * called on it.
+     */
     public static StoreBackup take(MvccStore store, Registries registries) {
         Moment moment = store.betweenBatches(() -> new Moment(
                 PinnedHistory.of(store),
@@ -118,7 +121,7 @@ public final class StoreBackup implements AutoCloseable {
         return meta;
     }
 
-    /** Pairs in any order. */
+    /** Returns a bucket of the pairs, sorted by key. */
     private static Bucket bucket(String name, List<Pair> pairs) {
         return Bucket.of(
                 name,
@@ -151,7 +154,7 @@ public final class StoreBackup implements AutoCloseable {
         return pairs;
     }
 
-    /** A change whose value stays where it is until it is written. */
+    /** A change whose value is not copied until it is written. */
     private record Change(EtcdRecord change) implements Pair {
         @Override
         public byte[] key() {
@@ -169,22 +172,21 @@ public final class StoreBackup implements AutoCloseable {
         }
     }
 
-    /** The database, to be measured first. */
+    /** Returns the database, which must be measured before it is read. */
     public DatabaseImage image() {
         return image;
     }
 
-    /** The version of etcd whose form it has. */
+    /** Returns etcd's storage version of the database. */
     public String version() {
         return version;
     }
 
-    /** The revision that it shows. */
     public long revision() {
         return history.revision();
     }
 
-    /** Whether a compaction, or the room that it has made on the disk, waits for the end of this. Any thread. */
+    /** Returns whether this backup delays a compaction or the release of disk space. Thread-safe. */
     public boolean holdsSpace() {
         return history.holdsSpace();
     }
@@ -194,10 +196,7 @@ public final class StoreBackup implements AutoCloseable {
         history.close();
     }
 
-    /**
-     * The leases of one moment as etcd writes them, in order of their ids. There may be a million, so only references
-     * and times are kept. Any thread.
-     */
+    /** The leases in etcd's encoding, sorted by ID. There may be a million, so they are encoded lazily. */
     private static final class LeasePairs {
 
         private static final int AT_ONCE = 256;
@@ -205,7 +204,7 @@ public final class StoreBackup implements AutoCloseable {
         private final Lease[] leases;
         private final long[] remainingSeconds;
 
-        /** @param leases taken over */
+        /** @param leases sorted in place and retained */
         LeasePairs(Lease[] leases, Lessor lessor) {
             this.leases = leases;
             this.remainingSeconds = new long[leases.length];

@@ -33,16 +33,16 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Makes a store of what a database of etcd holds. One thread, once, in this order:
+ * Restores a store from an etcd database. Not thread-safe. The two steps run once, in order:
  *
- * <pre>
- *   writeHistory    into the files of a fresh store: all changes, in memory for their index
- *   writeRest       into that store, opened: leases, alarms, users, members
- * </pre>
+ * <ol>
+ *   <li>{@link #writeHistory} writes all changes into the files of a new store.
+ *   <li>{@link #writeRest} adds leases, alarms and auth data after that store has been opened.
+ * </ol>
  */
 public final class StoreRestore {
 
-    /** Buckets that count; of the others the structure is checked. */
+    /** Buckets that are restored. The others are only checked for structure. */
     private static final Set<String> READ = Set.of(
             BucketNames.KEY,
             BucketNames.META,
@@ -52,14 +52,14 @@ public final class StoreRestore {
             BucketNames.AUTH_USERS,
             BucketNames.AUTH_ROLES);
 
-    /** As far as a store can count. */
+    /** The largest revision that the index can represent. */
     private static final long MOST_REVISION = (1L << 47) - 1;
 
     private final Database source;
     /** The newest compaction that etcd accepted, finished or not; -1 if there was none. */
     private final long compactedRevision;
 
-    /** The revision that etcd was raised to without a change, 0 if it was not. */
+    /** The revision set by {@code --bump-revision}, or 0 if there was no bump. */
     private long raisedRevision;
 
     private StoreRestore(Database source, long compactedRevision) {
@@ -68,16 +68,16 @@ public final class StoreRestore {
     }
 
     /**
-     * Begins with a database, which nobody else reads.
+     * Starts a restore from a database that has not been read yet.
      *
-     * @param newest version of etcd whose form is known
-     * @throws IOException if it is not etcd's, or of a later version
+     * @param newest the newest supported etcd version
+     * @throws IOException if the database is not etcd's, or has a newer version
      */
     public static StoreRestore from(Database source, String newest) throws IOException {
         for (String bucket : List.of(BucketNames.KEY, BucketNames.META)) {
             if (!source.buckets().contains(bucket)) {
                 throw new MalformedDatabaseException(
-                        "the file is a database, but none of etcd: it has no bucket \"" + bucket + "\"");
+                        "the file is not an etcd database: it has no bucket \"" + bucket + "\"");
             }
         }
         Map<String, byte[]> meta = new HashMap<>();
@@ -90,7 +90,8 @@ public final class StoreRestore {
         String version =
                 new String(meta.getOrDefault(BucketNames.STORAGE_VERSION, new byte[0]), StandardCharsets.UTF_8);
         if (order(version) > order(newest)) {
-            throw new IOException("the file is of etcd " + version + ", and this version reads those up to " + newest);
+            throw new IOException(
+                    "the snapshot was written by etcd " + version + "; the newest supported version is " + newest);
         }
         return new StoreRestore(source, compacted);
     }
@@ -101,13 +102,13 @@ public final class StoreRestore {
             return -1;
         }
         if (value.length < Long.BYTES) {
-            throw new MalformedDatabaseException("the file is damaged: \"" + name + "\" is no revision");
+            throw new MalformedDatabaseException("the file is damaged: \"" + name + "\" is not a valid revision");
         }
         long revision = ByteBuffer.wrap(value).getLong();
         return revision <= 0 ? -1 : revision;
     }
 
-    /** Greater for a later version; 0 if there is none, as in files from before etcd 3.6. */
+    /** Returns a number that sorts like the version; 0 if there is none, as before etcd 3.6. */
     private static int order(String version) {
         String[] numbers = version.split("\\.", -1);
         try {
@@ -120,8 +121,8 @@ public final class StoreRestore {
     /**
      * Writes all changes.
      *
-     * @param target a fresh store, closed here
-     * @param raiseBy by how much the newest revision is to be raised; all before is compacted then. 0 not to
+     * @param target an empty store, which this method closes
+     * @param raiseBy if positive, the amount to add to the revision; all earlier revisions are then marked as compacted
      */
     public void writeHistory(RecordStore target, long raiseBy) throws IOException {
         try (HistoryWriter writer = new HistoryWriter(target)) {
@@ -134,7 +135,7 @@ public final class StoreRestore {
                 compacted = revision;
             }
             if (revision > MOST_REVISION) {
-                throw new IOException("revision " + revision + " is more than a store can count");
+                throw new IOException("revision " + revision + " exceeds the maximum revision");
             }
             writer.end(revision, compacted);
         }
@@ -170,7 +171,7 @@ public final class StoreRestore {
             change = ProtoParser.parse(KeyValue.parser(), value.asByteBuffer());
         } catch (InvalidProtocolBufferException e) {
             throw new MalformedDatabaseException(
-                    "the file is damaged: the change of revision " + revision + " is none", e);
+                    "the file is damaged: the change of revision " + revision + " is not a valid KeyValue", e);
         }
         if (change.getKey().isEmpty()) {
             throw damaged(revision);
@@ -183,7 +184,7 @@ public final class StoreRestore {
                 "the file is damaged: the change of revision " + revision + " cannot be read");
     }
 
-    /** Writes all else, and reads what is left of the file, so that no damage of it goes unnoticed. */
+    /** Writes everything but the history, and verifies the remaining pages of the database. */
     public void writeRest(RestoredState target) throws IOException {
         try {
             writeRows(target);
@@ -242,17 +243,15 @@ public final class StoreRestore {
         return all;
     }
 
-    /**
-     * The state beside the keys in a store that is being restored. The thread that restores it; nobody else knows it
-     * yet.
-     */
+    /** The leases, alarms and members of a store that is being restored. Not thread-safe. */
     public static final class RestoredState {
 
-        /** Leases come in any number: a frame has some. */
+        /** Bounds the size of a frame, as the number of leases is unlimited. */
         private static final long FRAME_BYTES = 1 << 20;
 
         /**
-         * More than a lease can last: where the lease clock begins, so that some of a lease's time may have gone by.
+         * Initial value of the lease clock. It exceeds every TTL, so that a partly elapsed lease has a non-negative
+         * grant time.
          */
         private static final long CLOCK_SECONDS = 10_000_000_000L;
 
@@ -261,10 +260,7 @@ public final class StoreRestore {
         private final long index;
         private final long term;
 
-        /**
-         * @param registries of the store
-         * @param index of the log's entry, and its term, after which the state is what is restored
-         */
+        /** @param index Raft index that the restored state corresponds to */
         public RestoredState(MvccStore store, Registries registries, long index, long term) {
             this.store = store;
             this.registries = registries;
@@ -277,8 +273,8 @@ public final class StoreRestore {
             long id = stored.id();
             long ttl = stored.ttlSeconds();
             if (id == 0 || ttl <= 0 || ttl > CLOCK_SECONDS) {
-                throw new MalformedDatabaseException(
-                        "the file is damaged: lease " + Long.toHexString(id) + " lasts " + ttl + " seconds");
+                throw new MalformedDatabaseException("the file is damaged: lease " + Long.toHexString(id)
+                        + " has an invalid ID or TTL: " + ttl + " seconds");
             }
             registries.lessor().clock(1000 * CLOCK_SECONDS);
             long gone = ttl - stored.remainingSeconds();
@@ -299,12 +295,12 @@ public final class StoreRestore {
                             .build());
         }
 
-        /** The members of the new cluster take the place of those that the backup knows. */
+        /** Adds a member of the new cluster. The members in the backup are not restored. */
         public void member(Member member) {
             registries.members().set(member);
         }
 
-        /** Writes what has been restored so far. */
+        /** Commits what has been restored so far. */
         public void commit() {
             var _ = store.commit(index, term);
             store.publish();

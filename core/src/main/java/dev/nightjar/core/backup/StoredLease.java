@@ -13,9 +13,9 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 
 /**
- * A lease as etcd writes it. Immutable.
+ * A lease in etcd's {@code leasepb.Lease} encoding.
  *
- * @param remainingSeconds what is left of the whole time; in the file only if it is less
+ * @param remainingSeconds remaining TTL; encoded only if it is less than the full TTL
  */
 record StoredLease(long id, long ttlSeconds, long remainingSeconds) {
 
@@ -56,7 +56,7 @@ record StoredLease(long id, long ttlSeconds, long remainingSeconds) {
             }
             out.checkNoSpaceLeft();
         } catch (IOException e) {
-            throw new UncheckedIOException("an array took no bytes", e);
+            throw new UncheckedIOException("failed to encode a lease", e);
         }
         return Pair.of(ByteBuffer.allocate(Long.BYTES).putLong(id).array(), value);
     }

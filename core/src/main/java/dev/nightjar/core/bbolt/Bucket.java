@@ -10,22 +10,21 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a bucket is to hold.
+ * The content of a bucket to be written.
  *
- * @param name its name
- * @param pairs begins a walk over the pairs, which has to be the same each time
+ * @param pairs opens a cursor; every cursor must yield the same pairs
  */
 public record Bucket(String name, Supplier<Walk> pairs) {
 
-    /** A walk over pairs, ascending by key. One thread. */
+    /** Iterates over pairs in ascending key order. Not thread-safe. */
     @FunctionalInterface
     public interface Walk {
-        /** The next few, perhaps none; null at the end. Good until the next call. */
+        /** Returns the next batch, possibly empty, or null at the end. The batch is valid until the next call. */
         @Nullable
         List<? extends Pair> next();
     }
 
-    /** A bucket whose pairs are in memory. */
+    /** Returns a bucket of pairs that are already sorted. */
     public static Bucket of(String name, List<Pair> pairs) {
         return new Bucket(name, () -> {
             Iterator<List<Pair>> all = List.of(pairs).iterator();
@@ -33,17 +32,15 @@ public record Bucket(String name, Supplier<Walk> pairs) {
         });
     }
 
-    /** A key and its value, as they are written. */
+    /** A key and its value. */
     public interface Pair {
-        /** Not empty. */
+        /** Returns the key, which is not empty. */
         byte[] key();
 
         int valueLength();
 
-        /** Writes the value to a place in {@code target}. */
         void writeValue(byte[] target, int at);
 
-        /** A pair that is in memory. */
         static Pair of(byte[] key, byte[] value) {
             return new Pair() {
                 @Override

@@ -16,8 +16,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A database file that is read, each bucket once. Whatever the bytes are, a method returns what they say or throws
- * {@link MalformedDatabaseException}. One thread.
+ * Reads a bbolt file. The input is untrusted: malformed bytes cause a {@link MalformedDatabaseException}. Each bucket
+ * can be read once. Not thread-safe.
  */
 public final class Database {
 
@@ -29,13 +29,13 @@ public final class Database {
 
     private final Map<String, Head> buckets = new LinkedHashMap<>();
 
-    /** Where a bucket's tree begins: at a page, or, if that is 0, in bytes behind the bucket's own head. */
+    /** The root of a bucket: a page or, if {@code page} is 0, an inline leaf stored in the page {@code holder}. */
     private record Head(long page, long holder, MemorySegment bytes) {}
 
-    /** Sees the pairs of a bucket in order. */
+    /** Receives the pairs of a bucket in key order. */
     @FunctionalInterface
     public interface Visitor {
-        /** @param value where it lies; good for as long as the file */
+        /** @param value a view of the file */
         void pair(byte[] key, MemorySegment value) throws IOException;
     }
 
@@ -50,19 +50,19 @@ public final class Database {
         used.set(0, PageWriter.META_PAGES);
     }
 
-    /** Opens a file; what stands behind its last page is not looked at. */
+    /** Opens a file. Bytes after the last page are ignored. */
     public static Database open(MemorySegment file) throws IOException {
         Meta meta = Meta.find(file);
         if (meta == null) {
-            throw new MalformedDatabaseException("the file is not a database of etcd, or its beginning is damaged");
+            throw new MalformedDatabaseException("the file is not an etcd database, or its meta pages are damaged");
         }
         long room = file.byteSize() / meta.pageBytes();
         if (meta.pages() < PageWriter.META_PAGES || meta.pages() > Integer.MAX_VALUE) {
             throw new MalformedDatabaseException("the file is damaged: it cannot have " + meta.pages() + " pages");
         }
         if (room < meta.pages()) {
-            throw new MalformedDatabaseException(
-                    "the file is cut off: it has " + file.byteSize() + " bytes of " + meta.pages() * meta.pageBytes());
+            throw new MalformedDatabaseException("the file is truncated: it has " + file.byteSize() + " bytes of "
+                    + meta.pages() * meta.pageBytes());
         }
         Database database = new Database(file, meta);
         database.new TreeReader(database::readHead).read(meta.root());
@@ -72,27 +72,27 @@ public final class Database {
     private void readHead(Page leaf, int index, byte[] key) throws IOException {
         MemorySegment value = leaf.value(index);
         if (!leaf.isBucket(index) || value.byteSize() < Page.BUCKET_HEAD_BYTES) {
-            throw MalformedDatabaseException.at(leaf.id(), "there is something else among the buckets");
+            throw MalformedDatabaseException.at(leaf.id(), "a root element is not a bucket");
         }
         MemorySegment rest = value.asSlice(Page.BUCKET_HEAD_BYTES);
         Head head = new Head(value.get(Page.LONG, 0), leaf.id(), rest);
         if (head.page == 0 && rest.byteSize() < Page.HEAD_BYTES) {
-            throw MalformedDatabaseException.at(leaf.id(), "a bucket is not whole");
+            throw MalformedDatabaseException.at(leaf.id(), "a bucket is truncated");
         }
         buckets.put(new String(key, StandardCharsets.UTF_8), head);
     }
 
-    /** Length of the file without what may stand behind its last page. */
+    /** Returns the size of all pages. */
     public long sizeBytes() {
         return meta.pages() * meta.pageBytes();
     }
 
-    /** The names of all buckets, in the order of their bytes. */
+    /** Returns the bucket names in byte order. */
     public List<String> buckets() {
         return new ArrayList<>(buckets.keySet());
     }
 
-    /** Shows all pairs of a bucket; none if there is no such bucket. Once for each. */
+    /** Visits all pairs of a bucket. A missing bucket is treated as empty. */
     public void read(String bucket, Visitor visitor) throws IOException {
         Head head = buckets.get(bucket);
         if (head == null) {
@@ -100,7 +100,7 @@ public final class Database {
         }
         TreeReader tree = new TreeReader((leaf, index, key) -> {
             if (leaf.isBucket(index)) {
-                throw MalformedDatabaseException.at(leaf.id(), "there is a bucket in a bucket");
+                throw MalformedDatabaseException.at(leaf.id(), "nested buckets are not supported");
             }
             visitor.pair(key, leaf.value(index));
         });
@@ -111,7 +111,9 @@ public final class Database {
         }
     }
 
-    /** Checks, once all trees have been read, that the list of free pages has just the others, if there is a list. */
+    /**
+     * Verifies that the freelist, if there is one, contains exactly the unused pages. Call after reading all buckets.
+     */
     public void checkPages() throws MalformedDatabaseException {
         if (meta.freeList() == Meta.NO_FREE_LIST) {
             return;
@@ -119,14 +121,14 @@ public final class Database {
         MemorySegment list = bytes(meta.freeList());
         long count = Short.toUnsignedLong(list.get(Page.SHORT, Page.COUNT));
         long at = Page.HEAD_BYTES;
-        if (count == 0xffff) { // more than the field holds
+        if (count == 0xffff) { // the count overflows into the first element
             count = list.get(Page.LONG, at);
             at += Long.BYTES;
         }
         if (list.get(Page.SHORT, Page.FLAGS) != Page.FREE_LIST
                 || count < 0
                 || count > (list.byteSize() - at) / Long.BYTES) {
-            throw MalformedDatabaseException.at(meta.freeList(), "it is no list of free pages");
+            throw MalformedDatabaseException.at(meta.freeList(), "it is not a valid freelist");
         }
         for (long i = 0; i < count; i++) {
             long free = list.get(Page.LONG, at + i * Long.BYTES);
@@ -148,11 +150,11 @@ public final class Database {
         }
         long start = id * meta.pageBytes();
         if (file.get(Page.LONG, start + Page.ID) != id) {
-            throw MalformedDatabaseException.at(id, "it says to be another one");
+            throw MalformedDatabaseException.at(id, "its header has a different page ID");
         }
         long end = id + 1 + Integer.toUnsignedLong(file.get(Page.INT, start + Page.OVERFLOW));
         if (end > meta.pages()) {
-            throw MalformedDatabaseException.at(id, "it ends behind the file");
+            throw MalformedDatabaseException.at(id, "it extends past the end of the file");
         }
         int next = used.nextSetBit((int) id);
         if (next >= 0 && next < end) {
@@ -162,10 +164,10 @@ public final class Database {
         return file.asSlice(start, end * meta.pageBytes() - start);
     }
 
-    /** Walks over one tree and checks its order on the way. One thread, once. */
+    /** Traverses one tree and verifies its key order. */
     private final class TreeReader {
 
-        /** A tree with two pages below each branch would be higher than this only with more pages than there can be. */
+        /** Unreachable for a valid tree, in which every branch has at least two children. */
         private static final int MOST_HEIGHT = 64;
 
         private final LeafVisitor visitor;
@@ -179,27 +181,21 @@ public final class Database {
             read(Page.of(firstPage, bytes(firstPage)), MOST_HEIGHT, new byte[0], null);
         }
 
-        /** Reads the only page of a tree that has none of its own. */
         void readInline(Page page) throws IOException {
             if (!page.isLeaf()) {
-                throw MalformedDatabaseException.at(page.id(), "a branch in the head of a bucket");
+                throw MalformedDatabaseException.at(page.id(), "an inline bucket is not a leaf");
             }
             readLeaf(page, new byte[0], null);
         }
 
-        /**
-         * Reads a page and all below it.
-         *
-         * @param lowest no key is lower
-         * @param end all keys are lower; null if there is no such bound
-         */
+        /** Reads a subtree whose keys must be in {@code [lowest, end)}; a null {@code end} is unbounded. */
         private void read(Page page, int height, byte[] lowest, byte @Nullable [] end) throws IOException {
             if (page.isLeaf()) {
                 readLeaf(page, lowest, end);
                 return;
             }
             if (height == 0 || page.count() == 0) {
-                throw MalformedDatabaseException.at(page.id(), "a branch that leads nowhere");
+                throw MalformedDatabaseException.at(page.id(), "a branch is empty or nested too deeply");
             }
             byte[] key = page.key(0);
             if (Arrays.compareUnsigned(lowest, key) > 0) {

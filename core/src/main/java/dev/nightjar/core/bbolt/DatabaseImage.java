@@ -13,12 +13,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The bytes of a database file, made while they are read, in memory that does not grow with them. One thread at a time.
+ * Generates a bbolt file as a stream, in constant memory. Not thread-safe.
  *
- * <pre>
- *   measure, measure, …    looks at every pair: the first pages say how many follow, and where the trees begin
- *   read, read, …          writes the same again
- * </pre>
+ * <p>The meta pages come first but hold the page count and the root, so there are two passes: {@link #measure} lays out
+ * all pairs, and {@link #read} then encodes them.
  */
 public final class DatabaseImage {
 
@@ -30,13 +28,13 @@ public final class DatabaseImage {
     private int taken;
     private boolean complete;
 
-    /** @param buckets ascending by name, in bytes */
+    /** @param buckets sorted by name in byte order */
     public DatabaseImage(List<Bucket> buckets) {
         this.measuring = new DatabaseWriter(buckets, new PageWriter(true));
         this.writer = new DatabaseWriter(buckets, pages);
     }
 
-    /** Looks at the next few pairs; false once the size is known. */
+    /** Lays out the next batch of pairs. Returns false once the size is known. */
     public boolean measure() {
         if (meta == null && !measuring.step()) {
             meta = measuring.meta();
@@ -45,7 +43,6 @@ public final class DatabaseImage {
         return meta == null;
     }
 
-    /** Length of the file. */
     public long sizeBytes() {
         return measured().pages() * PageWriter.PAGE_BYTES;
     }
@@ -57,7 +54,7 @@ public final class DatabaseImage {
         return meta;
     }
 
-    /** Fills the buffer from its position to its limit, or as far as there is something left. */
+    /** Fills the buffer with the next bytes of the file, or with all that remain. */
     public void read(ByteBuffer target) {
         Meta expected = measured();
         while (target.hasRemaining()) {
@@ -84,7 +81,7 @@ public final class DatabaseImage {
         }
     }
 
-    /** Writes all pages of a database but for the first two, or counts them. One thread. */
+    /** One pass over all buckets, which writes or counts every page except the meta pages. */
     private static final class DatabaseWriter {
 
         private final PageWriter pages;
@@ -93,17 +90,15 @@ public final class DatabaseImage {
         private @Nullable Open open;
         private long root;
 
-        /** The bucket that is being written. */
         private record Open(String name, Bucket.Walk pairs, TreeWriter tree) {}
 
-        /** @param buckets ascending by name */
         DatabaseWriter(List<Bucket> buckets, PageWriter pages) {
             this.pages = pages;
             this.heads = new TreeWriter(pages);
             this.rest = buckets.iterator();
         }
 
-        /** Goes on by a few pairs; false once everything is written. */
+        /** Writes the next batch of pairs. Returns false when all are written. */
         boolean step() {
             Open current = open;
             if (current == null) {
@@ -126,7 +121,7 @@ public final class DatabaseImage {
             return true;
         }
 
-        /** An empty bucket has no page of its own: an empty leaf stands behind its head. */
+        /** Encodes a bucket header. An empty bucket has an inline leaf instead of a root page. */
         private static byte[] head(long firstPage) {
             int length = Page.BUCKET_HEAD_BYTES + (firstPage == 0 ? Page.HEAD_BYTES : 0);
             ByteBuffer head = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
@@ -137,9 +132,9 @@ public final class DatabaseImage {
             return head.array();
         }
 
-        /** What the first two pages have to say, once everything is written. */
+        /** Returns the meta page. Valid after the last step. */
         Meta meta() {
-            // The first page is that of even transactions, and the newest counts.
+            // bbolt stores even transaction IDs in page 0 and uses the higher of the two.
             return new Meta(PageWriter.PAGE_BYTES, root, Meta.NO_FREE_LIST, pages.pages(), 2);
         }
     }

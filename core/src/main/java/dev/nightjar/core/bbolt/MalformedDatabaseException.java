@@ -7,7 +7,7 @@ package dev.nightjar.core.bbolt;
 import java.io.IOException;
 import java.io.Serial;
 
-/** The bytes are not those of a whole database. The message says what is wrong, for an operator. */
+/** Thrown for a truncated or corrupt bbolt file. The message is meant for an operator. */
 public final class MalformedDatabaseException extends IOException {
 
     @Serial
@@ -17,7 +17,6 @@ public final class MalformedDatabaseException extends IOException {
         super(message);
     }
 
-    /** With the failure that led here. */
     public MalformedDatabaseException(String message, Throwable cause) {
         super(message, cause);
     }

@@ -11,23 +11,20 @@ import java.nio.ByteOrder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a meta page says.
+ * The content of a meta page.
  *
  * <pre>
  *    0 magic (4)        4 version (4)     8 page size (4)    12 flags (4)
- *   16 root page (8)   24 unused (8)     32 free list (8)    40 pages that count (8)
- *   48 transaction (8) 56 FNV-1a of all before (8)
+ *   16 root page (8)   24 unused (8)     32 freelist (8)     40 page count (8)
+ *   48 transaction (8) 56 FNV-1a of the preceding bytes (8)
  * </pre>
  *
- * @param pageBytes size of a page
- * @param root first page of the tree of buckets
- * @param freeList page of the list of free pages, {@link #NO_FREE_LIST} if there is none
- * @param pages how many pages count
- * @param transaction number of the transaction that wrote it
+ * @param root root page of the tree of buckets
+ * @param freeList page of the freelist, or {@link #NO_FREE_LIST}
  */
 record Meta(int pageBytes, long root, long freeList, long pages, long transaction) {
 
-    /** What is reachable is in use, all else is free. */
+    /** There is no freelist: every unreachable page is free. */
     static final long NO_FREE_LIST = -1;
 
     static final int BYTES = 64;
@@ -40,7 +37,7 @@ record Meta(int pageBytes, long root, long freeList, long pages, long transactio
     private static final int LEAST_PAGE_BYTES = 1 << 10;
     static final int MOST_PAGE_BYTES = 1 << 24;
 
-    /** Writes it, without the page's head. */
+    /** Writes the content without the page header. */
     void encode(ByteBuffer target, int at) {
         ByteBuffer bytes = target.duplicate().order(ByteOrder.LITTLE_ENDIAN);
         bytes.putInt(at, MAGIC).putInt(at + 4, VERSION).putInt(at + 8, pageBytes);
@@ -49,7 +46,7 @@ record Meta(int pageBytes, long root, long freeList, long pages, long transactio
         bytes.putLong(at + CHECKSUM, checksum(MemorySegment.ofBuffer(bytes.clear()), at));
     }
 
-    /** Reads it from behind the head of a page; null if there is none that is whole. */
+    /** Decodes the meta page at a file offset, or returns null if it is invalid. */
     static @Nullable Meta decode(MemorySegment file, long page) {
         long at = page + Page.HEAD_BYTES;
         if (file.byteSize() - at < BYTES || file.get(Page.INT, at) != MAGIC || file.get(Page.INT, at + 4) != VERSION) {
@@ -69,7 +66,7 @@ record Meta(int pageBytes, long root, long freeList, long pages, long transactio
                 file.get(Page.LONG, at + 48));
     }
 
-    /** The newer one of a file's two that is whole; null if neither is. */
+    /** Returns the newer of the file's valid meta pages, or null if both are invalid. */
     static @Nullable Meta find(MemorySegment file) {
         Meta first = decode(file, 0);
         Meta second = null;

@@ -9,12 +9,18 @@ import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
 
 /**
- * A page of a tree with those that belong to it. Whatever it says is checked before it is followed.
+ * A branch or leaf page with its overflow pages. All offsets are checked before use. Numbers are little-endian.
  *
- * @param id its id; that of the page around it if it stands behind the head of a bucket
- * @param bytes all of it
- * @param flags of {@link PageFormat}
- * @param count how many elements it has
+ * <pre>
+ *   header           0 id (8)       8 flags (2)       10 count (2)        12 overflow pages (4)
+ *   leaf element     0 flags (4)    4 key offset (4)   8 key length (4)   12 value length (4)
+ *   branch element   0 key offset (4)                  4 key length (4)    8 child page (8)
+ * </pre>
+ *
+ * <p>A key offset is relative to its element, and a value follows its key.
+ *
+ * @param id the page's ID; for an inline leaf, that of the containing page
+ * @param count number of elements
  */
 record Page(long id, MemorySegment bytes, int flags, int count) {
 
@@ -30,10 +36,10 @@ record Page(long id, MemorySegment bytes, int flags, int count) {
 
     static final int FREE_LIST = 0x10;
 
-    /** Flag of a leaf element whose value is the head of a bucket. */
+    /** Flag of a leaf element whose value is a bucket header. */
     static final int BUCKET = 1;
 
-    /** Length of a bucket's head: id of the tree's first page, and a number that nobody uses here. */
+    /** A bucket header holds the root page and a sequence number, which etcd does not use. */
     static final int BUCKET_HEAD_BYTES = 16;
 
     static final int ID = 0;
@@ -50,15 +56,15 @@ record Page(long id, MemorySegment bytes, int flags, int count) {
 
     static final ValueLayout.OfShort SHORT = ValueLayout.JAVA_SHORT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
 
-    /** The page at the start of some bytes, which are long enough for its head. */
+    /** Parses a page from bytes that are at least as long as a header. */
     static Page of(long id, MemorySegment bytes) throws MalformedDatabaseException {
         int flags = Short.toUnsignedInt(bytes.get(SHORT, FLAGS));
         int count = Short.toUnsignedInt(bytes.get(SHORT, COUNT));
         if (flags != LEAF && flags != BRANCH) {
-            throw MalformedDatabaseException.at(id, "it is not part of a tree");
+            throw MalformedDatabaseException.at(id, "it is neither a branch nor a leaf");
         }
         if (HEAD_BYTES + (long) ELEMENT_BYTES * count > bytes.byteSize()) {
-            throw MalformedDatabaseException.at(id, "it has no room for its " + count + " elements");
+            throw MalformedDatabaseException.at(id, "it is too small for its " + count + " elements");
         }
         return new Page(id, bytes, flags, count);
     }
@@ -75,31 +81,30 @@ record Page(long id, MemorySegment bytes, int flags, int count) {
         return Integer.toUnsignedLong(bytes.get(INT, element(index) + field));
     }
 
-    /** Like bbolt, reads keys beyond its limit for writing: backups by earlier versions may have such names. */
+    /** Returns a key. Like bbolt, accepts keys above the write limit, which backups by earlier versions may contain. */
     byte[] key(int index) throws MalformedDatabaseException {
         int field = isLeaf() ? 4 : 0;
         long length = number(index, field + 4);
         return part(element(index) + number(index, field), length).toArray(ValueLayout.JAVA_BYTE);
     }
 
-    /** The value of a leaf's element, where it lies. */
+    /** Returns a view of a leaf element's value. */
     MemorySegment value(int index) throws MalformedDatabaseException {
         return part(element(index) + number(index, 4) + number(index, 8), number(index, 12));
     }
 
     private MemorySegment part(long start, long length) throws MalformedDatabaseException {
         if (start + length > bytes.byteSize() || length > Integer.MAX_VALUE) {
-            throw MalformedDatabaseException.at(id, "an element ends behind it");
+            throw MalformedDatabaseException.at(id, "an element extends past its end");
         }
         return bytes.asSlice(start, length);
     }
 
-    /** Whether the value of a leaf's element is the head of a bucket. */
     boolean isBucket(int index) {
         return (number(index, 0) & BUCKET) != 0;
     }
 
-    /** The page below a branch's element. */
+    /** Returns the page that a branch element points to. */
     long below(int index) {
         return bytes.get(LONG, element(index) + 8);
     }

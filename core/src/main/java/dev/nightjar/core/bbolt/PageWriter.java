@@ -10,18 +10,15 @@ import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.List;
 
-/**
- * Gives pages their ids, in the order in which they come, and writes them into a buffer, or only counts them. One
- * thread.
- */
+/** Assigns consecutive IDs to pages and encodes them into a buffer, or only counts them. Not thread-safe. */
 final class PageWriter {
 
-    /** That of etcd on most machines; whoever reads finds it in the file. */
+    /** etcd's page size on most machines. Readers take it from the meta page. */
     static final int PAGE_BYTES = 4096;
 
     static final int META_PAGES = 2;
 
-    /** A buffer that a large value has blown up beyond this is given back. */
+    /** A buffer that has grown beyond this is dropped once it is consumed. */
     private static final int RETAINED_BYTES = 1 << 20;
 
     private static final int FIRST_BYTES = 16 * PAGE_BYTES;
@@ -29,10 +26,10 @@ final class PageWriter {
     private final boolean onlyCounts;
     private long nextId = META_PAGES;
 
-    /** What has been written and not been taken, up to {@link #length}. */
+    /** The encoded bytes that have not been consumed, up to {@link #length}. */
     private byte[] bytes = new byte[FIRST_BYTES];
 
-    /** The same bytes. */
+    /** A little-endian view of {@link #bytes}. */
     private ByteBuffer buffer = numbers(bytes);
 
     private int length;
@@ -41,7 +38,7 @@ final class PageWriter {
         this.onlyCounts = onlyCounts;
     }
 
-    /** A page that is to be found from the one above it. */
+    /** A branch element. */
     record Child(byte[] key, long page) implements Pair {
         @Override
         public int valueLength() {
@@ -52,7 +49,7 @@ final class PageWriter {
         public void writeValue(byte[] target, int at) {}
     }
 
-    /** The head of a bucket. */
+    /** A leaf element whose value is a bucket header. */
     record BucketHead(byte[] key, byte[] value) implements Pair {
         @Override
         public int valueLength() {
@@ -65,17 +62,17 @@ final class PageWriter {
         }
     }
 
-    /** Bytes that an element takes in a page. */
+    /** Returns the space that an element takes in a page. */
     static long bytes(Pair element) {
         return (long) Page.ELEMENT_BYTES + element.key().length + element.valueLength();
     }
 
-    /** Pages so far, with the meta pages. */
+    /** Returns the number of pages so far, including the meta pages. */
     long pages() {
         return nextId;
     }
 
-    /** What has been written and not been taken, up to {@link #writtenBytes}. */
+    /** Returns the buffer, which is valid up to {@link #writtenBytes}. */
     byte[] written() {
         return bytes;
     }
@@ -84,7 +81,7 @@ final class PageWriter {
         return length;
     }
 
-    /** All that was written has been taken. */
+    /** Empties the buffer after its content has been consumed. */
     void taken() {
         length = 0;
         if (bytes.length > RETAINED_BYTES) {
@@ -93,7 +90,6 @@ final class PageWriter {
         }
     }
 
-    /** Writes both meta pages. */
     void metaPages(Meta meta) {
         for (int id = 0; id < META_PAGES; id++) {
             int start = room(PAGE_BYTES);
@@ -104,10 +100,9 @@ final class PageWriter {
     }
 
     /**
-     * Writes a page, with as many behind it as it needs.
+     * Writes a page with as many overflow pages as it needs, and returns its ID.
      *
-     * @param elementBytes of all elements
-     * @return its id
+     * @param elementBytes total size of the elements
      */
     long page(int flags, List<Pair> elements, long elementBytes) {
         long id = nextId;
@@ -148,7 +143,7 @@ final class PageWriter {
         buffer.putShort(start + Page.COUNT, (short) count);
     }
 
-    /** Makes room behind what has been written; returns where it begins. */
+    /** Appends zeros to the buffer and returns their offset. */
     private int room(int more) {
         int start = length;
         int end = Math.addExact(start, more);

@@ -9,20 +9,21 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Writes the tree of one bucket, whose pairs come in order, in memory for two pages of each level. One thread.
+ * Builds the B+ tree of one bucket bottom-up from sorted pairs, buffering two pages per level. Not thread-safe.
  *
- * <p>A page is written when the next one of its level is certain to be good: a branch with a single page below it would
- * stop bbolt when keys are deleted. The page above is told of it then; so pages of all levels come as they are full:
+ * <p>bbolt panics when it deletes from a branch with a single child. A full page is therefore held back until its
+ * successor is known to have enough elements; otherwise the two are joined. Pages of all levels are interleaved in the
+ * file:
  *
  * <pre>
- *   leaf leaf leaf … branch leaf leaf … branch … branch above those
+ *   leaf leaf leaf … branch leaf leaf … branch … root
  * </pre>
  */
 final class TreeWriter {
 
     private static final int LEAST_BELOW_BRANCH = 2;
 
-    /** One part in so many of a page that is full may be empty. */
+    /** A page counts as full only if at most this fraction (1/n) of it is unused. */
     private static final int EMPTY_DIVISOR = 8;
 
     private final PageWriter pages;
@@ -32,12 +33,12 @@ final class TreeWriter {
         this.pages = pages;
     }
 
-    /** Pages of one height, 0 for leaves. */
+    /** The buffered pages at one height; leaves are at 0. */
     private static final class Level {
         private final int flags;
         private final int least;
 
-        /** Elements of the last page that is full, which waits; empty if none does. */
+        /** Elements of the full page that is held back, if any. */
         private List<Pair> full = new ArrayList<>();
 
         private long fullBytes;
@@ -49,7 +50,7 @@ final class TreeWriter {
             least = height == 0 ? 1 : LEAST_BELOW_BRANCH;
         }
 
-        /** With large elements a page is as long as several, so that little of it stays empty. */
+        /** Large elements extend a page with overflow pages until little of it is unused. */
         private boolean hasRoomFor(long bytes) {
             long used = Page.HEAD_BYTES + openBytes;
             long whole = Math.ceilDiv(used, PageWriter.PAGE_BYTES) * PageWriter.PAGE_BYTES;
@@ -57,7 +58,6 @@ final class TreeWriter {
         }
     }
 
-    /** Adds the pair that comes next. */
     void add(Pair pair) {
         add(0, pair);
     }
@@ -80,7 +80,7 @@ final class TreeWriter {
         level.openBytes += bytes;
     }
 
-    /** Writes the page that waits, if there is one. */
+    /** Writes the page that is held back, if any, and adds it to its parent. */
     private void writeFull(int height, Level level) {
         if (!level.full.isEmpty()) {
             long id = pages.page(level.flags, level.full, level.fullBytes);
@@ -90,7 +90,7 @@ final class TreeWriter {
         }
     }
 
-    /** Writes what is left; returns the page at which the tree begins, 0 if it is empty. */
+    /** Flushes all levels and returns the root page, or 0 if the tree is empty. */
     long finish() {
         for (int height = 0; height < levels.size(); height++) {
             Level level = levels.get(height);

@@ -3,19 +3,18 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * The file format of bbolt, in which etcd keeps its data and hands out its snapshots. Bytes in, bytes out; what they
- * mean to etcd is not known here.
+ * Reads and writes the file format of bbolt, which etcd uses for its backend and its snapshots.
  *
  * <pre>
- *   file      pages of one size: two meta pages, then trees in any order
- *   meta      where the tree of buckets begins, and how many pages count; the newer of the two with a right checksum
- *   bucket    a name, and a tree of pairs in order of their keys
- *   tree      leaves with pairs, branches with the first key of each page below
- *   page      16 bytes of head, 16 bytes for each element, then keys and values; a large one goes on in the next pages
+ *   file      fixed-size pages: two meta pages, then tree pages in any order
+ *   meta      the root of the tree of buckets and the page count; the newer valid one is used
+ *   bucket    a named B+ tree of key-value pairs
+ *   tree      leaves hold pairs; branches hold the first key of each child
+ *   page      a 16-byte header, 16 bytes per element, then keys and values; may have overflow pages
  * </pre>
  *
- * <p>A writer or a reader belongs to one thread. Depends on nothing of the project. Start reading at
- * {@link dev.nightjar.core.bbolt.DatabaseImage} to write and at {@link dev.nightjar.core.bbolt.Database} to read.
+ * <p>Start with {@link dev.nightjar.core.bbolt.DatabaseImage} for writing and {@link dev.nightjar.core.bbolt.Database}
+ * for reading.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.core.bbolt;

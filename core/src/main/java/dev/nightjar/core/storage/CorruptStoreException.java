@@ -7,7 +7,7 @@ package dev.nightjar.core.storage;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** Stored bytes are not what was written. The store does not open, and a running member stops. */
+/** Thrown when stored bytes differ from what was written. The store does not open, and a running member stops. */
 public class CorruptStoreException extends IOException {
     private static final long serialVersionUID = 1L;
     private final String file;
@@ -25,12 +25,12 @@ public class CorruptStoreException extends IOException {
         return file;
     }
 
-    /** Offset in bytes of the frame or header that is bad. */
+    /** Returns the byte offset of the invalid frame or header. */
     public long offset() {
         return offset;
     }
 
-    /** The message without file and offset. */
+    /** Returns the message without file and offset. */
     public String what() {
         return what;
     }

@@ -13,17 +13,14 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The frame under construction: all records of one apply batch, encoded as they will lie on disk. Apply thread only.
+ * Builds a frame: the records of one apply batch in their on-disk encoding. Not thread-safe.
  *
- * <p>The place of a record is known as soon as it is added, because a frame is written where it was begun:
- *
- * <pre>
- *   place = id of the file in the upper 32 bits, offset in the file in the lower 32
- * </pre>
+ * <p>A frame is written at the address given to {@link #reset}, so each record's {@linkplain Place address} is known as
+ * soon as it is added.
  */
 public final class Frame {
 
-    // Tags of mvccpb.KeyValue. The value comes last, so that an answer without values is a prefix of the record.
+    // Tags of mvccpb.KeyValue. The value is encoded last, so that a keys-only response is a prefix of the record.
     private static final byte TAG_KEY = 0x0a;
     private static final byte TAG_CREATE = 0x10;
     private static final byte TAG_MOD = 0x18;
@@ -31,22 +28,22 @@ public final class Frame {
     private static final byte TAG_VALUE = 0x2a;
     private static final byte TAG_LEASE = 0x30;
 
-    /** Most bytes of a tombstone besides its key: the head of the record, two tags, two numbers. */
+    /** Maximum size of a tombstone without its key: the record header, two tags and two varints. */
     public static final int TOMBSTONE_BYTES = StoredRecord.HEADER_BYTES + 1 + 5 + 1 + 10;
 
-    /** Twice what requests are collected to before they make a batch. */
+    /** Twice the size of a typical full batch. */
     private static final int INITIAL_BYTES = 128 << 10;
-    /** A buffer that one large batch has blown up beyond this is given back. */
+    /** A larger buffer is freed after use. */
     static final int RETAINED_BYTES = 8 << 20;
-    /** Offsets in a frame are ints. A batch beyond it stops the member; who makes batches has to keep far below. */
+    /** Offsets within a frame are ints. Exceeding this stops the member, so batches must stay far below it. */
     private static final int MAX_BYTES = Integer.MAX_VALUE - 64;
 
     private final int maxBytes;
     private final CRC32C crc = new CRC32C();
     private ByteBuffer buffer = allocate(INITIAL_BYTES);
     /**
-     * Holds a large buffer. It is not counted against the limit of direct memory, which follows the heap: a batch has
-     * to be applied whatever the heap is.
+     * Owns an oversized buffer. Arenas are exempt from the direct memory limit, so a committed batch can be applied
+     * with any heap size.
      */
     private @Nullable Arena memory;
 
@@ -65,7 +62,7 @@ public final class Frame {
         this.maxBytes = maxBytes;
     }
 
-    /** Forgets the records and begins anew at a place. */
+    /** Discards the records and starts a new frame at an address. */
     public void reset(long newBase) {
         release();
         base = newBase;
@@ -76,7 +73,7 @@ public final class Frame {
         resetsRows = false;
     }
 
-    /** Gives memory back that a large batch has taken; its records are not there any more. */
+    /** Frees an oversized buffer, which discards its records. */
     public void release() {
         Arena large = memory;
         if (large != null) {
@@ -86,22 +83,22 @@ public final class Frame {
         }
     }
 
-    /** Bytes of records that are not changes. */
+    /** Returns the size of the records that are not changes. */
     public long rowBytes() {
         return rowBytes;
     }
 
-    /** Place at which a rewriting of all rows begins in this frame, 0 if none does. */
+    /** Returns the address of this frame's {@link RecordType#ROWS_BEGUN} record, or 0 if it has none. */
     public long rowsBegunPlace() {
         return rowsBegunPlace;
     }
 
-    /** Whether such a rewriting is complete with this frame. */
+    /** Returns whether this frame has a {@link RecordType#ROWS_RESET} record. */
     public boolean resetsRows() {
         return resetsRows;
     }
 
-    /** Place of the frame itself. */
+    /** Returns the address of the frame. */
     public long base() {
         return base;
     }
@@ -114,22 +111,22 @@ public final class Frame {
         return count;
     }
 
-    /** Length of header and records in bytes. */
+    /** Returns the size of the header and records in bytes. */
     public int length() {
         return length;
     }
 
-    /** Place that the next record will have. */
+    /** Returns the address of the next record. */
     public long nextPlace() {
         return base + length;
     }
 
-    /** Whether the record of a place lies in this frame, that is, not yet on disk. */
+    /** Returns whether an address is in this frame, and therefore not yet on disk. */
     public boolean contains(long place) {
         return place >= base && place < base + length;
     }
 
-    /** A copy of a record of this frame. */
+    /** Returns a copy of a record in this frame. */
     public StoredRecord read(long place) {
         int at = Math.toIntExact(place - base);
         byte[] copy = new byte[StoredRecord.HEADER_BYTES + buffer.getInt(at + StoredRecord.BODY_LENGTH)];
@@ -137,7 +134,7 @@ public final class Frame {
         return new StoredRecord(MemorySegment.ofArray(copy), 0);
     }
 
-    /** A copy of the body of a record of this frame. */
+    /** Returns a copy of the body of a record in this frame. */
     public byte[] body(long place) {
         int at = Math.toIntExact(place - base);
         byte[] copy = new byte[buffer.getInt(at + StoredRecord.BODY_LENGTH)];
@@ -145,7 +142,7 @@ public final class Frame {
         return copy;
     }
 
-    /** Length of the body that {@link #put} will write. */
+    /** Returns the body length that {@link #put} would write. */
     public static int putLength(RecordFields fields, byte[] key, int valueLength) {
         return withValue(prefixLength(fields, key), valueLength);
     }
@@ -166,7 +163,7 @@ public final class Frame {
                 + (fields.lease == 0 ? 0 : 1 + Varint.size(fields.lease));
     }
 
-    /** Adds the record of a put; the value's position is left as it was. */
+    /** Adds a put. The position of {@code value} is unchanged. */
     public void put(RecordFields fields, byte[] key, ByteBuffer value) {
         int valueLength = value.remaining();
         int prefix = prefixLength(fields, key);
@@ -188,7 +185,6 @@ public final class Frame {
         added(body);
     }
 
-    /** Adds the record of a deleted key. */
     public void tombstone(RecordFields fields, byte[] key) {
         int body = 1 + Varint.size(key.length) + key.length + 1 + Varint.size(fields.revision);
         int at = header(RecordType.TOMBSTONE, key.length, body, body);
@@ -199,7 +195,7 @@ public final class Frame {
         added(body);
     }
 
-    /** Adds a row of small state; {@code content} null removes it. */
+    /** Adds a metadata row, or its removal if {@code content} is null. */
     public void row(int rowType, byte[] id, byte @Nullable [] content) {
         int contentLength = content == null ? 0 : content.length;
         int body = Math.addExact(id.length, contentLength);
@@ -214,13 +210,13 @@ public final class Frame {
         rowBytes += StoredRecord.HEADER_BYTES + body;
     }
 
-    /** Says that all rows are written anew from here on. */
+    /** Marks the start of a rewrite of all rows. */
     public void rowsBegun() {
         rowsBegunPlace = nextPlace();
         mark(RecordType.ROWS_BEGUN);
     }
 
-    /** Says that this is done: all rows before it was begun are void. */
+    /** Marks the end of the rewrite, which makes all rows before its start obsolete. */
     public void rowsReset() {
         resetsRows = true;
         mark(RecordType.ROWS_RESET);
@@ -251,7 +247,7 @@ public final class Frame {
         count++;
     }
 
-    /** Completes the header and returns the whole frame, ready to be written. */
+    /** Completes the header and returns the encoded frame. */
     public ByteBuffer seal(FrameInfo info, long syncedPosition, long storeId) {
         FrameFormat.writeHeader(
                 buffer, new FrameFormat.Header(length - FrameFormat.HEADER_BYTES, count, info, syncedPosition));
@@ -260,7 +256,7 @@ public final class Frame {
         return buffer.duplicate().limit(length).position(0);
     }
 
-    /** Writes the part of a record header that all types have and returns the position of the body. */
+    /** Writes the header fields common to all record types and returns the offset of the body. */
     private int header(RecordType type, int keyLength, int prefixLength, int bodyLength) {
         ensure(StoredRecord.HEADER_BYTES + (long) bodyLength);
         int at = length;
@@ -301,14 +297,14 @@ public final class Frame {
         count++;
     }
 
-    @SuppressWarnings("MustBeClosedChecker") // by release, or when it is outgrown
+    @SuppressWarnings("MustBeClosedChecker") // closed by release, or when the buffer grows again
     private void ensure(long bytes) {
         long needed = length + bytes;
         if (needed <= buffer.capacity()) {
             return;
         }
         if (needed > maxBytes) {
-            throw new IllegalStateException("a batch of more than " + maxBytes + " bytes");
+            throw new IllegalStateException("frame of more than " + maxBytes + " bytes");
         }
         int capacity = (int) Math.min(maxBytes, Math.max(needed, 2L * buffer.capacity()));
         Arena outgrown = memory;
@@ -327,11 +323,11 @@ public final class Frame {
         return ByteBuffer.allocateDirect(bytes).order(ByteOrder.LITTLE_ENDIAN);
     }
 
-    /** The numbers of a change that is being written. Apply thread; one instance is used over and over. */
+    /** The numeric fields of a change. Mutable, so that the apply thread can reuse one instance. */
     public static final class RecordFields {
         public long revision;
         public int sub;
-        /** Revision and place of the record that is replaced, both 0 if the key did not exist. */
+        /** Revision and address of the key's previous record; both 0 if the key did not exist. */
         public long previousRevision;
 
         public long previousPlace;

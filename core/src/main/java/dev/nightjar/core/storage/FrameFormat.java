@@ -11,10 +11,10 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The bytes of a frame; stateless.
+ * The on-disk layout of a frame. Numbers are little-endian.
  *
  * <pre>
- *   0  magic (4)            4  CRC32C of origin and bytes 8..63 (4)
+ *   0  magic (4)            4  CRC32C of the origin and bytes 8..63 (4)
  *   8  payload length (4)  12  number of records (4)
  *  16  CRC32C of the payload (4)                    20  zero (4)
  *  24  applied index (8)   32  applied term (8)     40  last main revision (8)
@@ -22,11 +22,11 @@ import org.jspecify.annotations.Nullable;
  *  64  payload: the records
  * </pre>
  *
- * The <i>origin</i> is the id of the store and the place of the frame. It is part of the checksum but not written, so
- * that neither an old frame in a reused block nor a value in which a client wrote the image of a frame passes for one.
+ * <p>The <i>origin</i> is the store ID and the frame's address. It is checksummed but not stored, so neither a stale
+ * frame in a reused disk block nor a frame embedded in a client's value is accepted.
  *
- * <p>The <i>synced position</i> says how far the log was durable when the frame was written. Recovery needs it to tell
- * what a power loss may do (lose, in any order, what was not synced) from what only damage can do.
+ * <p>The <i>synced position</i> is how far the log was durable when the frame was written. Recovery uses it to
+ * distinguish torn writes from corruption.
  */
 public final class FrameFormat {
 
@@ -46,14 +46,12 @@ public final class FrameFormat {
 
     private FrameFormat() {}
 
-    /** The written header. */
     public record Header(int payloadLength, int count, FrameInfo info, long syncedPosition) {
         public long totalBytes() {
             return HEADER_BYTES + (long) payloadLength;
         }
     }
 
-    /** What a frame belongs to. */
     public record Origin(long storeId, long place) {
         private void feed(CRC32C crc) {
             ByteBuffer bytes = ByteBuffer.allocate(2 * Long.BYTES).order(ByteOrder.LITTLE_ENDIAN);
@@ -82,14 +80,14 @@ public final class FrameFormat {
         target.putInt(HEADER_CRC, (int) crc.getValue());
     }
 
-    /** The header at an offset, null if there is none that is whole and of this origin. */
+    /** Returns the header at an offset, or null if it is invalid or has another origin. */
     public static @Nullable Header readHeader(MemorySegment memory, long offset, Origin origin) {
         return memory.byteSize() - offset < HEADER_BYTES || memory.get(StoredRecord.INT, offset) != MAGIC
                 ? null
                 : readHeader(buffer(memory, offset, HEADER_BYTES), origin);
     }
 
-    /** The header at a buffer's position, null if there is none that is whole and of this origin. */
+    /** Returns the header at the buffer's position, or null if it is invalid or has another origin. */
     public static @Nullable Header readHeader(ByteBuffer buffer, Origin origin) {
         int at = buffer.position();
         int limit = buffer.limit();
@@ -113,16 +111,16 @@ public final class FrameFormat {
         return new Header(length, count, info, buffer.getLong(at + SYNCED));
     }
 
-    /** Whether the payload behind a valid header is whole: checksum, and records that fill it exactly. */
+    /** Returns whether the payload matches its checksum and consists of well-formed records. */
     public static boolean isPayloadValid(MemorySegment memory, long offset, Header header) {
         return offset + header.totalBytes() <= memory.byteSize()
                 && isPayloadValid(buffer(memory, offset, header.totalBytes()), header, false);
     }
 
     /**
-     * The same for a frame at a buffer's position.
+     * Validates the payload of the frame at the buffer's position.
      *
-     * @param known whether the same bytes have been found well-formed before, so that the checksum says all
+     * @param known skips the record structure, for bytes that have been validated before
      */
     public static boolean isPayloadValid(ByteBuffer buffer, Header header, boolean known) {
         int at = buffer.position();
@@ -141,7 +139,7 @@ public final class FrameFormat {
                                 header.count));
     }
 
-    /** Whether the payload after a valid header matches its checksum. */
+    /** Returns whether the payload after a valid header matches its checksum. */
     public static boolean matchesChecksum(MemorySegment memory, long offset, Header header) {
         return isPayloadValid(buffer(memory, offset, header.totalBytes()), header, true);
     }
@@ -155,7 +153,7 @@ public final class FrameFormat {
         return memory.asSlice(offset, bytes).asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
     }
 
-    /** Whether so many records fill a payload exactly. */
+    /** Returns whether exactly {@code count} well-formed records fill the payload. */
     private static boolean isFilled(ByteBuffer payload, int count) {
         int at = 0;
         for (int i = 0; i < count; i++) {

@@ -8,19 +8,19 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a frame says about the state after it.
+ * The store's state after a frame.
  *
- * @param appliedIndex log index of the newest command in it or before it
- * @param appliedTerm log term of that command
- * @param revision newest main revision in it or before it
- * @param compactedRevision newest accepted compaction, -1 if none
+ * @param appliedIndex Raft index of the last applied entry
+ * @param appliedTerm Raft term of that entry
+ * @param revision the current main revision
+ * @param compactedRevision the newest accepted compaction, or -1
  */
 public record FrameInfo(long appliedIndex, long appliedTerm, long revision, long compactedRevision) {
 
     /** The state before the first frame. */
     public static final FrameInfo FRESH = new FrameInfo(0, 0, 1, -1);
 
-    // Written out, as every start asks for it once: what a record has by itself is then made first.
+    // Handwritten because bootstrapping a record's generated methods would slow down the start.
 
     @Override
     public boolean equals(@Nullable Object other) {

@@ -8,23 +8,23 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 
 /**
- * Where to start looking for a revision in a segment: about every {@link #STRIDE_BYTES} the offset of a frame and the
- * newest revision before it. One thread adds; any thread looks up.
+ * A sparse index from revisions to frame offsets in one segment, with an entry about every {@link #STRIDE_BYTES}.
+ * Supports one writer and concurrent readers.
  */
 public final class FrameTable {
 
-    /** Short enough to be walked in microseconds, long enough that the table is a thousandth of the segment. */
+    /** Short enough to scan in microseconds; long enough to keep the index at 0.1% of the segment. */
     static final int STRIDE_BYTES = 16 << 10;
 
     private static final int INITIAL_ENTRIES = 16;
 
-    /** Pairs of revision and offset; replaced when full, published by the write of {@link #count}. */
+    /** Pairs of (revision before the frame, frame offset). Published by the write to {@link #count}. */
     private volatile long[] entries = new long[2 * INITIAL_ENTRIES];
 
     private volatile int count;
     private long nextOffset;
 
-    /** Notes a frame, if it lies far enough behind the one noted last. */
+    /** Indexes a frame, unless it is within a stride of the last indexed one. */
     public void add(long revisionBefore, long offset) {
         if (offset < nextOffset) {
             return;
@@ -52,7 +52,7 @@ public final class FrameTable {
         target.position(target.position() + 2 * noted * Long.BYTES);
     }
 
-    /** Reads what {@link #encode} wrote; throws a runtime exception if it is something else. */
+    /** Reverses {@link #encode}. Malformed input causes a runtime exception. */
     static FrameTable decode(ByteBuffer source) {
         FrameTable table = new FrameTable();
         int noted = source.getInt();
@@ -69,12 +69,12 @@ public final class FrameTable {
         return table;
     }
 
-    /** Offset of the last noted frame before which every revision is below {@code revision}; 0 if there is none. */
+    /** Returns the offset of the last indexed frame that only lower revisions precede, or 0 if there is none. */
     public long seek(long revision) {
         return lastBelow(0, revision);
     }
 
-    /** Offset of the last noted frame that starts at or before {@code offset}; 0 if there is none. */
+    /** Returns the offset of the last indexed frame at or before {@code offset}, or 0 if there is none. */
     public long floor(long offset) {
         return lastBelow(1, offset + 1);
     }

@@ -11,16 +11,16 @@ import java.util.Map;
 import java.util.zip.CRC32C;
 
 /**
- * The layout of an image file; stateless.
+ * The on-disk layout of an index snapshot. Numbers are little-endian.
  *
  * <pre>
- *   0  magic (8)   8  format version (4)   12  zero (4)
- *  16  chunks, each:  0  payload length (4)   4  CRC32C of what follows and of the store id (4)
- *                     8  kind (4)            12  number of the chunk, from 0 (4)             16  payload
+ *   file    0  magic (8)   8  format version (4)   12  zero (4)   16  chunks
+ *   chunk   0  payload length (4)   4  CRC32C of the store ID and the remaining bytes (4)
+ *           8  kind (4)            12  chunk number, from 0 (4)   16  payload
  * </pre>
  *
- * The first chunk is the log's ({@link ImageHead}), the last says that the file is complete ({@link ImageEnd}); those
- * between are the owner's. All numbers are little-endian.
+ * <p>The first chunk is the {@link ImageHead} and the last is the {@link ImageEnd}. The MVCC index defines the chunks
+ * between them.
  */
 public final class ImageFormat {
 
@@ -29,7 +29,7 @@ public final class ImageFormat {
     static final int FILE_HEADER_BYTES = 16;
     static final int CHUNK_HEADER_BYTES = 16;
 
-    /** Kinds below zero are the log's own. */
+    /** Negative chunk kinds are reserved for the log. */
     static final int HEAD = -1;
 
     static final int END = -2;
@@ -49,7 +49,7 @@ public final class ImageFormat {
         return allocate(FILE_HEADER_BYTES).putLong(0, MAGIC).putInt(8, VERSION);
     }
 
-    /** The checksum of a chunk that lies in a buffer from 0 to the limit. */
+    /** Returns the checksum of the chunk between 0 and the buffer's limit. */
     static int crc(ByteBuffer chunk, long storeId) {
         CRC32C crc = new CRC32C();
         for (int shift = 0; shift < Long.SIZE; shift += Byte.SIZE) {
@@ -60,17 +60,15 @@ public final class ImageFormat {
     }
 
     /**
-     * The first chunk of an image: which part of the log the owner need not read again. Immutable.
+     * The first chunk of an index snapshot, which describes the part of the log that need not be replayed.
      *
-     * @param storeId the log's name
-     * @param checksum of the log's bytes just before the position: copies of a log that have grown apart have the same
-     *     name
-     * @param position everything in the log before it is in the image; some of what follows may be, too
-     * @param revision newest main revision before the position
-     * @param forgottenRevision the image holds nothing that a change at or below it has superseded
-     * @param resetPlace place of the newest reset of the rows at that time, 0 if there was none
-     * @param accounts of the files before the position, by file id
-     * @param sealed those files that are complete, by file id
+     * @param checksum of the log's bytes just before the position; distinguishes diverged copies with the same store ID
+     * @param position the snapshot covers the log up to here, and may cover some of what follows
+     * @param revision the newest main revision before the position
+     * @param forgottenRevision the snapshot holds no change that was superseded at or below this revision
+     * @param resetPlace start address of the last complete rewrite of the rows, or 0
+     * @param accounts usage of the segments up to the position, by file ID
+     * @param sealed the sealed segments among them, by file ID
      */
     public record ImageHead(
             long storeId,
@@ -85,7 +83,7 @@ public final class ImageFormat {
         private static final int FIXED_BYTES = 52;
         private static final int ACCOUNT_BYTES = 28;
 
-        /** What a segment counts besides what a look at its frames tells. */
+        /** The usage counters of a segment that cannot be derived from its frame headers. */
         public record Account(long rowBytes, long releasedPuts, long releasedTombstones) {}
 
         public ImageHead {
@@ -97,7 +95,6 @@ public final class ImageFormat {
             return Place.sequence(position);
         }
 
-        /** Offset of the position in the segment that it lies in. */
         public long offset() {
             return Place.offset(position);
         }
@@ -124,7 +121,7 @@ public final class ImageFormat {
             return bytes.flip();
         }
 
-        /** Reads what {@link #encode} wrote; throws a runtime exception if it is something else. */
+        /** Reverses {@link #encode}. Malformed input causes a runtime exception. */
         static ImageHead decode(ByteBuffer bytes) {
             long storeId = bytes.getLong();
             int checksum = bytes.getInt();
@@ -147,11 +144,11 @@ public final class ImageFormat {
     }
 
     /**
-     * The last chunk of an image.
+     * The last chunk of an index snapshot.
      *
-     * @param syncedPosition how far the log was durable when the image was completed: nothing in the image comes from
-     *     behind
-     * @param last what the newest frame said then
+     * @param syncedPosition how far the log was durable when the snapshot was completed; the snapshot holds nothing
+     *     newer
+     * @param last the state at that time
      */
     public record ImageEnd(long syncedPosition, FrameInfo last) {
 
@@ -168,13 +165,11 @@ public final class ImageFormat {
     }
 
     /**
-     * What a scan of a sealed segment would find, stored in the image so that a start need not read the segment.
-     * Immutable.
+     * The scan result of a sealed segment, stored so that recovery need not read the segment.
      *
-     * @param end offset behind the last frame
-     * @param recordBytes of all records
-     * @param last what the last frame says
-     * @param frames where they are
+     * @param end offset after the last frame
+     * @param recordBytes size of all records
+     * @param last the state after the last frame
      */
     public record SealedSegment(long end, long recordBytes, FrameInfo last, FrameTable frames) {
 

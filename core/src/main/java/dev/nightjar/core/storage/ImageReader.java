@@ -15,7 +15,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/** Reads an image from front to back, checking every byte. One thread. */
+/** Reads an index snapshot sequentially, verifying every chunk. Not thread-safe. */
 public final class ImageReader implements AutoCloseable {
 
     private final FileHandle file;
@@ -35,13 +35,13 @@ public final class ImageReader implements AutoCloseable {
         ByteBuffer start = read(0, ImageFormat.FILE_HEADER_BYTES);
         int version = start.getInt(Long.BYTES);
         if (start.getLong(0) != ImageFormat.MAGIC || version <= 0 || version > ImageFormat.VERSION) {
-            throw new CorruptStoreException(path, 0, "not an index image of this version");
+            throw new CorruptStoreException(path, 0, "not an index snapshot of a supported version");
         }
         if (version < ImageFormat.VERSION) {
             throw new OldImageException(path);
         }
         offset = ImageFormat.FILE_HEADER_BYTES;
-        // The head begins with the name of the store, which is part of every checksum, its own too.
+        // Every checksum covers the store ID, which is the first field of the header.
         ByteBuffer chunk = readChunk();
         check(chunk, chunk.getLong(ImageFormat.CHUNK_HEADER_BYTES), ImageFormat.HEAD);
         this.head = ImageHead.decode(chunk.position(ImageFormat.CHUNK_HEADER_BYTES));
@@ -56,9 +56,9 @@ public final class ImageReader implements AutoCloseable {
     }
 
     /**
-     * Opens an image.
+     * Opens an index snapshot.
      *
-     * @throws CorruptStoreException if head or end are not those of an image
+     * @throws CorruptStoreException if its header or footer is invalid
      */
     public static ImageReader open(FileSystem files, Path path) throws IOException {
         FileHandle file = files.open(path, OpenMode.READ_WRITE);
@@ -67,7 +67,7 @@ public final class ImageReader implements AutoCloseable {
             reader = new ImageReader(file, path);
             return reader;
         } catch (IndexOutOfBoundsException | BufferUnderflowException e) {
-            throw new CorruptStoreException(path, 0, "the head does not fit its length");
+            throw new CorruptStoreException(path, 0, "the header is malformed");
         } finally {
             if (reader == null) {
                 file.close();
@@ -83,25 +83,24 @@ public final class ImageReader implements AutoCloseable {
         return end;
     }
 
-    /** The image holds nothing that a change at or below this revision has superseded. */
+    /** Returns the revision at or below which the snapshot holds no superseded changes. */
     public long forgottenRevision() {
         return head.forgottenRevision();
     }
 
-    /** Newest revision that the image is sure to hold. */
+    /** Returns the newest revision that the snapshot is guaranteed to cover. */
     public long revision() {
         return head.revision();
     }
 
-    /** Size of the file. */
     public long sizeBytes() {
         return size;
     }
 
     /**
-     * The payload of the owner's next chunk, from position to limit, valid until the next call; null behind the last.
+     * Returns the payload of the next chunk, or null after the last. The buffer is valid until the next call.
      *
-     * @throws CorruptStoreException if it is not what was written
+     * @throws CorruptStoreException if the chunk is invalid
      */
     public @Nullable ByteBuffer next() throws IOException {
         ByteBuffer chunk = readChunk();
@@ -115,12 +114,12 @@ public final class ImageReader implements AutoCloseable {
         return chunk.position(ImageFormat.CHUNK_HEADER_BYTES);
     }
 
-    /** The kind of the chunk that {@link #next} returned. */
+    /** Returns the kind of the chunk last returned by {@link #next}. */
     public int kind() {
         return kind;
     }
 
-    /** An exception that says where in the file the reader is. */
+    /** Returns an exception for corruption at the current offset. */
     public CorruptStoreException damaged(String what) {
         return new CorruptStoreException(path, offset, what);
     }
@@ -163,12 +162,15 @@ public final class ImageReader implements AutoCloseable {
         file.close();
     }
 
-    /** An image of the index in the format of an older version: no damage, but of no more use than a damaged one. */
+    /** The snapshot has an older format. It is unusable, but the store is not corrupt. */
     public static final class OldImageException extends CorruptStoreException {
         private static final long serialVersionUID = 1L;
 
         OldImageException(Path file) {
-            super(file, 0, "an index image of an older version; a start reads all records and writes a new one");
+            super(
+                    file,
+                    0,
+                    "the index snapshot has an older format; the next start replays the log and writes a new one");
         }
     }
 }

@@ -14,11 +14,10 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 
 /**
- * Writes an image under a temporary name; {@link #finish} makes it count. Maintenance thread.
+ * Writes an index snapshot to a temporary file, which {@link #finish} installs. Confined to the maintenance thread.
  *
- * <p>The owner writes chunks of its memory as it is, one after the other, while the log goes on. What it writes may
- * therefore be newer than the position in the head, never older; and it must be in the log when {@link #finish} is
- * called.
+ * <p>The snapshot is fuzzy: the index is written chunk by chunk while appends continue. A chunk may be newer than the
+ * position in the header but never older, and its changes must be in the log when {@link #finish} is called.
  */
 public final class ImageWriter {
     private final FileSystem files;
@@ -60,10 +59,9 @@ public final class ImageWriter {
     }
 
     /**
-     * Adds a chunk.
+     * Appends a chunk, consuming the payload.
      *
-     * @param kind of the owner's choice, not negative
-     * @param payload from position to limit; used up
+     * @param kind a non-negative code defined by the caller
      */
     public void write(int kind, ByteBuffer payload) throws IOException {
         int length = payload.remaining();
@@ -79,7 +77,7 @@ public final class ImageWriter {
         number++;
     }
 
-    /** Makes the log durable, completes the file and lets it take the place of the image before. */
+    /** Syncs the log, completes the file and atomically replaces the previous snapshot. */
     public void finish() throws IOException {
         write(ImageFormat.END, committer.syncLog().encode());
         file.sync();
@@ -87,7 +85,7 @@ public final class ImageWriter {
         committer.install(end);
     }
 
-    /** Gives up. */
+    /** Deletes the unfinished file. */
     public void abandon() throws IOException {
         file.close();
         files.delete(path);

@@ -5,12 +5,12 @@
 package dev.nightjar.core.storage;
 
 /**
- * Where a record or frame lies, as one number: {@code id of the file (32 bits) | offset in it (32 bits)}. Zero is no
- * place: ids count from 1 and are never used again. A segment that is packed moves to a new file, so a place in its old
- * file names nothing any more; it is a hint, and the index knows better.
+ * Encodes the location of a record or frame in a {@code long}: the file ID in the upper 32 bits and the offset in the
+ * lower 32. Zero means no address, as file IDs start at 1. IDs are never reused, so after a segment merge an old
+ * address resolves to nothing and the index must be consulted again.
  *
- * <p>Not to be mixed up with a <i>position</i>, {@code sequence of the segment | offset in it}, which says how far the
- * log has come.
+ * <p>A log <i>position</i> has the same layout, with the segment's sequence number instead of its file ID. Unlike
+ * addresses, positions are ordered.
  */
 public final class Place {
 
@@ -30,9 +30,9 @@ public final class Place {
         return place & OFFSET_MASK;
     }
 
-    /** What is thrown if the index names a place whose file is gone. */
+    /** Returns the exception for an index entry that points into a deleted file. */
     static IllegalStateException gone(long place) {
-        return new IllegalStateException("the index names a place that is gone: " + Long.toHexString(place));
+        return new IllegalStateException("the index points into a deleted segment: " + Long.toHexString(place));
     }
 
     public static long position(int sequence, long offset) {

@@ -11,30 +11,26 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where records live, in order of revision, written a frame at a time. A failed write stops the store: every later call
- * throws {@link StoreFailedException}.
+ * An append-only store of records in revision order, written one frame at a time. After a failed write, every call
+ * throws {@link StoreFailedException}. The methods are grouped by the thread that may call them.
  */
 public interface RecordStore extends AutoCloseable {
 
     // ---- any thread
 
-    /** The records that are readable now; they stay mapped until the caller closes the snapshot, or the store. */
+    /** Returns the records that are readable now. They stay mapped until the snapshot or the store is closed. */
     Snapshot snapshot();
 
-    /** What the newest frame says. */
+    /** Returns the state after the last frame. */
     FrameInfo last();
 
-    /** Bytes of all records and what surrounds them. */
+    /** Returns the size of all records, including frame and segment headers. */
     long sizeBytes();
 
-    /** Bytes of files that have been deleted, but whose room comes back only when nobody can read them any more. */
+    /** Returns the size of deleted files that still occupy disk space because readers have them mapped. */
     long removedBytes();
 
-    /**
-     * Makes durable what has been appended.
-     *
-     * @return the applied index of the newest durable frame
-     */
+    /** Makes all appended frames durable and returns their applied index. */
     long sync() throws IOException;
 
     /**
@@ -53,50 +49,46 @@ public interface RecordStore extends AutoCloseable {
      */
     int scrubStep() throws IOException;
 
-    /**
-     * Notes that nobody can reach a record any more.
-     *
-     * @return its length in bytes; 0 if its file is gone
-     */
+    /** Counts an unreachable record as garbage. Returns its size in bytes, or 0 if its file is gone. */
     long release(long place);
 
     /**
-     * Does one bounded piece of the work of giving back the space of released records.
+     * Runs one bounded step of a segment merge, which reclaims the space of released records.
      *
-     * @return whether to go on
-     * @throws java.io.UncheckedIOException if a file that is to be copied is corrupt
-     * @throws IOException if new files cannot be written; nothing is lost, and the work may be tried again
+     * @return whether there is more work
+     * @throws java.io.UncheckedIOException if a source segment is corrupt
+     * @throws IOException if the output cannot be written; no data is lost, and the merge may be retried
      */
     boolean packStep(Owner owner) throws IOException;
 
-    /** Whether the log has grown so much since the last image that another one is worth its cost. */
+    /** Returns whether the log has grown enough to justify a new index snapshot. */
     boolean isImageDue();
 
-    /** Bytes of the log that a start has to read because no image has them. */
+    /** Returns the size of the log that a start would have to replay. */
     long bytesBehindImage();
 
-    /** Brings packing to a point at which every record has one place. */
+    /** Completes or aborts the current merge, so that every record has exactly one address. */
     void settle(Owner owner) throws IOException;
 
-    /** Whether {@link #packStep} has begun something: then is no time at which an image could begin. */
+    /** Returns whether a merge is in progress. */
     boolean isPacking();
 
     /**
-     * Begins an image of the owner's memory as it is now or will be in a moment; one at a time, and not while packing.
+     * Starts an index snapshot. Must not be called during a merge or another index snapshot.
      *
      * @param forgottenRevision see {@link Owner#forgottenRevision}
      */
     ImageWriter beginImage(long forgottenRevision) throws IOException;
 
     /**
-     * Puts a durable copy of everything up to some point behind the last {@link #cut} into an existing empty directory
-     * of the same file system.
+     * Writes a durable copy of the log, at least up to the last {@link #cut}, into an empty directory on the same file
+     * system.
      */
     void checkpoint(Path directory) throws IOException;
 
     /**
-     * Like {@link #checkpoint}, but fixes the content now and leaves the syncs to the result. Called by the apply thread
-     * right after {@link #cut}, the copy ends exactly there.
+     * Like {@link #checkpoint}, but only fixes the content and leaves the fsyncs to the result. If the apply thread
+     * calls it right after {@link #cut}, the checkpoint ends exactly there.
      */
     default PendingCheckpoint beginCheckpoint(Path directory) throws IOException {
         checkpoint(directory);
@@ -105,50 +97,50 @@ public interface RecordStore extends AutoCloseable {
 
     /** A checkpoint whose content is fixed. */
     interface PendingCheckpoint {
-        /** Makes it durable and valid. Any thread. */
+        /** Makes the checkpoint durable and valid. May be called on any thread. */
         void complete() throws IOException;
     }
 
-    // ---- before the first begin
+    // ---- startup, before the first frame
 
-    /** What the owner has saved of its memory; null if there is nothing. The caller closes it. */
+    /** Returns the index snapshot, which the caller closes, or null if there is none. */
     @Nullable
     ImageReader image();
 
-    /** The image turned out to be damaged; the log is shown from the first record on. */
+    /** Discards a corrupt index snapshot, so that {@link #replay} starts at the first record. */
     void rejectImage(CorruptStoreException cause);
 
-    /** Shows every record; if there is an image, only what the owner cannot know from it. */
+    /** Replays the records that the index snapshot does not cover. */
     void replay(Replay visitor);
 
-    /** Bytes of the changes that have not been released. */
+    /** Returns the size of the changes that have not been released. */
     long changeBytesInUse();
 
     // ---- apply thread
 
-    /** Begins a frame; the one begun before, if it was not appended, is forgotten. */
+    /** Starts a frame, discarding the previous one if it was not appended. */
     Frame begin();
 
-    /** Writes the frame begun last, as one unit. */
+    /** Atomically appends the frame returned by the last {@link #begin}. */
     void append(Frame frame, FrameInfo info);
 
     /**
-     * Begins a new file, so that everything written so far can be part of a {@link #checkpoint}, and can be packed once
-     * the background has synced it. Between two frames.
+     * Starts a new segment, so that everything written so far can be checkpointed and, once synced, merged. Call
+     * between frames.
      */
     void cut();
 
     /**
-     * Opens a checkpoint beside these records, in the same place on disk: for {@link #replaceBy}, or to be closed, and
-     * gone then. Between two frames.
+     * Opens a checkpoint as a second store in the same directory. It is either passed to {@link #replaceBy}, or deleted
+     * when closed. Call between frames.
      *
-     * @throws IOException if it is damaged
+     * @throws IOException if the checkpoint is corrupt
      */
     RecordStore openLater(Path checkpoint) throws IOException;
 
     /**
-     * Lets the next start find records that {@link #openLater} has opened, in place of these, whose files are removed.
-     * These can still be read until {@link #discard}, but do nothing else. While no maintenance is under way.
+     * Durably switches to a store returned by {@link #openLater} and deletes this store's files. This store remains
+     * readable until {@link #discard}. Maintenance must be idle.
      */
     void replaceBy(RecordStore later);
 
@@ -160,21 +152,20 @@ public interface RecordStore extends AutoCloseable {
     void close() throws IOException;
 
     /**
-     * Finds records by place. Every read verifies a checksum, and throws an {@link java.io.UncheckedIOException} caused
-     * by a {@link CorruptStoreException} on a mismatch.
+     * Reads records by address. Every read verifies a checksum, and throws an {@link java.io.UncheckedIOException}
+     * caused by a {@link CorruptStoreException} on a mismatch.
      */
     @FunctionalInterface
     interface Places {
-        /** The record, null if its file is gone: then it has another place, if it is still needed. */
+        /** Returns the record, or null if its file has been merged away. A live record then has a new address. */
         @Nullable
         StoredRecord read(long place);
 
         /**
-         * Looks up the lengths of many records.
+         * Stores the lengths of the first {@code count} records in {@code lengths}.
          *
-         * @param count how many of the places, from the first on
-         * @param withoutValues whether {@link StoredRecord#prefixLength} is wanted, not {@link StoredRecord#bodyLength}
-         * @throws IllegalStateException if the file of one is gone
+         * @param withoutValues selects {@link StoredRecord#prefixLength} instead of {@link StoredRecord#bodyLength}
+         * @throws IllegalStateException if a record's file is gone
          */
         default void lengths(long[] places, int count, boolean withoutValues, int[] lengths) {
             for (int i = 0; i < count; i++) {
@@ -188,14 +179,14 @@ public interface RecordStore extends AutoCloseable {
     }
 
     /**
-     * Records as they were at one moment. Reference-counted: records and cursors taken from it are valid until the last
+     * A reference-counted, point-in-time view of the segments. Its records and cursors are valid until the last
      * reference is closed.
      */
     interface Snapshot extends Places, AutoCloseable {
         /** Adds a reference; the caller must already hold one. */
         void retain();
 
-        /** Whether the snapshot keeps the disk space of a merged segment in use. */
+        /** Returns whether the snapshot keeps the disk space of a merged segment in use. */
         boolean holdsDeletedFiles();
 
         /** Releases one reference. */
@@ -203,57 +194,57 @@ public interface RecordStore extends AutoCloseable {
         void close();
 
         /**
-         * Shows the changes with {@code from <= revision <= to}, in order.
+         * Visits the changes with {@code from <= revision <= to} in order.
          *
-         * @return the revision at which the visitor stopped by returning false, {@code to + 1} if it saw all
+         * @return the revision at which the visitor returned false, or {@code to + 1} if it never did
          */
         long scan(long from, long to, Predicate<StoredRecord> visitor);
 
-        /** The changes with {@code from <= revision <= to}, in order, for one thread that may pause anywhere. */
+        /** Returns a cursor over the changes with {@code from <= revision <= to}. */
         Cursor cursor(long from, long to);
     }
 
-    /** A walk over changes. One thread. */
+    /** Iterates over changes in revision order. Not thread-safe. */
     @FunctionalInterface
     interface Cursor {
-        /** The next change, null at the end. */
+        /** Returns the next change, or null at the end. */
         @Nullable
         StoredRecord next();
     }
 
-    /** Sees records with their places. */
+    /** Receives the records during replay. */
     @FunctionalInterface
     interface Replay {
         void record(long place, StoredRecord record);
 
         /**
-         * A change that an image may know has moved.
+         * Reports the new address of a change that was merged after the index snapshot was written.
          *
-         * @return whether the owner has taken note; false if the change is not needed any more
+         * @return false if the change is no longer needed
          */
         default boolean moved(long place, StoredRecord change) {
-            throw new IllegalStateException("no image was asked for");
+            throw new IllegalStateException("replay without an index snapshot");
         }
     }
 
-    /** Knows which changes are needed and where they are. */
+    /** The index, as seen by a segment merge. */
     interface Owner {
         /**
-         * All that a change at or below this revision has superseded is unreachable, and so is every tombstone below
-         * it.
+         * Returns the revision up to which compaction has finished. Changes superseded at or below it are unreachable,
+         * as are tombstones below it.
          */
         long forgottenRevision();
 
-        /** Whether files are worth packing for little gain. */
+        /** Returns whether to merge segments even for a small gain. */
         boolean isThorough();
 
-        /** Whether somebody can still reach a change. */
+        /** Returns whether a reader can still reach a change. */
         boolean isReachable(long place, StoredRecord change);
 
         /**
-         * A change has been copied.
+         * Updates the address of a copied change.
          *
-         * @return whether the owner has taken note; false if the change is not needed any more
+         * @return false if the change is no longer needed
          */
         boolean moved(long oldPlace, long newPlace, StoredRecord change);
     }

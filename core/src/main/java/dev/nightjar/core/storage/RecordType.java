@@ -4,19 +4,22 @@
  */
 package dev.nightjar.core.storage;
 
-/** What a record says. */
+/**
+ * The kinds of record. Puts and tombstones are <i>changes</i>; the others store metadata <i>rows</i> such as leases and
+ * users.
+ */
 public enum RecordType {
-    /** A key got a value; the body is the encoded KeyValue with the value field last. */
+    /** The body is an encoded KeyValue with the value field last. */
     PUT(1),
-    /** A key was deleted; the body is a KeyValue of key and mod_revision. */
+    /** The body is a KeyValue with only key and mod_revision. */
     TOMBSTONE(2),
-    /** A row of small state got a body; id first, then content. */
+    /** The body is the row's ID followed by its content. */
     ROW(3),
-    /** A row of small state was removed; the body is the id. */
+    /** The body is the row's ID. */
     ROW_REMOVED(4),
-    /** Every row that exists was written since the newest {@link #ROWS_BEGUN}; those before it are void. No body. */
+    /** Ends a rewrite of all rows: those before the last {@link #ROWS_BEGUN} are obsolete. No body. */
     ROWS_RESET(5),
-    /** All rows are being written anew, some in each of the next frames. No body. */
+    /** Starts a rewrite of all rows, which may span frames. No body. */
     ROWS_BEGUN(6);
 
     private static final RecordType[] BY_CODE = {null, PUT, TOMBSTONE, ROW, ROW_REMOVED, ROWS_RESET, ROWS_BEGUN};
@@ -31,7 +34,6 @@ public enum RecordType {
         return code;
     }
 
-    /** Whether the record is a change of a key. */
     public boolean isChange() {
         return this == PUT || this == TOMBSTONE;
     }
@@ -42,7 +44,7 @@ public enum RecordType {
 
     static RecordType of(byte code) {
         if (!isKnown(code)) {
-            throw new IllegalStateException("record type " + code);
+            throw new IllegalStateException("unknown record type " + code);
         }
         return BY_CODE[code];
     }

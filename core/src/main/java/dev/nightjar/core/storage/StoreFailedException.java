@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.storage;
 
-/** A write failed and the store has stopped: nothing is accepted or answered until it is opened anew. */
+/** Thrown after a write or fsync has failed. The store rejects all operations until it is reopened. */
 public final class StoreFailedException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -12,17 +12,17 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One record where it lies, nothing decoded. Immutable; any thread; valid while its snapshot is open.
+ * A zero-copy view of one record, valid while its {@link RecordStore.Snapshot} is open. Thread-safe.
  *
  * <pre>
  *   0  type (1)   1  checksum (3); in a row: zero (1), row type (2)      4  sub revision (4)
- *   8  main revision (8)       16  previous revision (8)      24  previous place (8)
+ *   8  main revision (8)       16  previous revision (8)      24  previous address (8)
  *  32  key length (4)          36  length of the body without the value (4)
  *  40  body length (4)         44  body
  * </pre>
  *
- * All numbers little-endian. The key lies inside the body: behind the field tag and length in a KeyValue, at the start
- * in a row.
+ * <p>Numbers are little-endian. The key is part of the body: it follows the field tag and length in a KeyValue, and
+ * comes first in a row.
  *
  * <p>A record read from a segment has been verified up to its value. The methods that copy the body verify what they
  * copy; code that reads it through {@link #memory} must call {@link #verifyBody}.
@@ -49,7 +49,10 @@ public final class StoredRecord {
     private final int bodyLength;
     private final @Nullable Verifier verifier;
 
-    /** A record that needs no further verification: it is not in a file, or its frame has just been verified. */
+    /**
+     * Creates a view that needs no further verification: the record is not in a file, or its frame has just been
+     * verified.
+     */
     public StoredRecord(MemorySegment memory, long offset) {
         this(memory, offset, null);
     }
@@ -62,8 +65,8 @@ public final class StoredRecord {
     }
 
     /**
-     * Verifies a range of the body as it is now. A record can be held for long, and its mapped pages can be reloaded
-     * from disk meanwhile.
+     * Verifies a range of the body again. A record may be held for a long time, during which its pages can be reloaded
+     * from disk.
      *
      * @throws java.io.UncheckedIOException caused by a {@link CorruptStoreException} on a mismatch
      */
@@ -78,18 +81,17 @@ public final class StoredRecord {
         }
     }
 
-    /** Whether reading the record has verified its value too. */
+    /** Returns whether reading the record also verified its value. */
     public boolean isVerifiedOnRead() {
         return !RecordChecksum.isLarge(bodyLength);
     }
 
     /**
-     * Length of the record that lies at an offset, -1 if it is not well-formed or does not end at or before the limit.
+     * Returns the size of the record at an offset of a little-endian buffer, or -1 if it is malformed or exceeds the
+     * limit.
      *
-     * <p>A start asks this of every record before anything is compiled: a buffer takes a fraction of what a {@link
-     * MemorySegment} takes of the compiler.
-     *
-     * @param payload in little-endian order
+     * <p>Recovery calls this for every record in a cold JVM, where a buffer is much cheaper than a
+     * {@link MemorySegment}.
      */
     static int wellFormedBytes(ByteBuffer payload, int offset) {
         int room = payload.limit() - offset - HEADER_BYTES;
@@ -106,7 +108,7 @@ public final class StoredRecord {
         return RecordType.of(memory.get(ValueLayout.JAVA_BYTE, offset));
     }
 
-    /** The kind of row; undefined for a change. */
+    /** Returns the type of a row; undefined for a change. */
     public int rowType() {
         return Short.toUnsignedInt(memory.get(SHORT, offset + ROW_TYPE));
     }
@@ -119,22 +121,22 @@ public final class StoredRecord {
         return memory.get(LONG, offset + REVISION);
     }
 
-    /** The revision at which the key got what this change replaced; 0 if the key did not exist. */
+    /** Returns the revision of the key's previous record, or 0 if the key did not exist. */
     public long previousRevision() {
         return memory.get(LONG, offset + PREVIOUS_REVISION);
     }
 
-    /** Place of the record that this change replaced; 0 if the key did not exist. */
+    /** Returns the address of the key's previous record, or 0 if the key did not exist. */
     public long previousPlace() {
         return memory.get(LONG, offset + PREVIOUS_PLACE);
     }
 
-    /** Length of the key, or of the id of a row. */
+    /** Returns the length of the key, or of a row's ID. */
     public int keyLength() {
         return memory.get(INT, offset + KEY_LENGTH);
     }
 
-    /** Length of the body without the value; of a row, that of the id. */
+    /** Returns the length of the body without the value, or of a row's ID. */
     public int prefixLength() {
         return memory.get(INT, offset + PREFIX_LENGTH);
     }
@@ -143,12 +145,11 @@ public final class StoredRecord {
         return bodyLength;
     }
 
-    /** Length of the whole record. */
     public int totalBytes() {
         return HEADER_BYTES + bodyLength();
     }
 
-    /** The memory that holds the body, at {@link #bodyOffset}. */
+    /** Returns the memory that holds the body at {@link #bodyOffset}. */
     public MemorySegment memory() {
         return memory;
     }
@@ -157,37 +158,37 @@ public final class StoredRecord {
         return offset + HEADER_BYTES;
     }
 
-    /** Where the key, or the id of a row, lies in {@link #memory}. */
+    /** Returns the offset of the key, or of a row's ID, in {@link #memory}. */
     public long keyOffset() {
         return bodyOffset() + (type().isChange() ? 1 + Varint.size(keyLength()) : 0);
     }
 
-    /** A copy of the key, or of the id of a row. */
+    /** Returns a copy of the key, or of a row's ID. */
     public byte[] key() {
         return copy(keyOffset(), keyLength());
     }
 
-    /** A verified copy on the heap, which does not depend on a snapshot. */
+    /** Returns a verified heap copy, which outlives the snapshot. */
     public StoredRecord copyToHeap() {
         byte[] copy = copy(offset, totalBytes());
         verifyBody(0, bodyLength);
         return new StoredRecord(MemorySegment.ofArray(copy), 0);
     }
 
-    /** A copy of the body. */
+    /** Returns a verified copy of the body. */
     public byte[] body() {
         byte[] body = new byte[bodyLength];
         copyBody(body, 0);
         return body;
     }
 
-    /** Writes the body to a place in {@code target}. */
+    /** Copies the body into an array and verifies it. */
     public void copyBody(byte[] target, int place) {
         MemorySegment.copy(memory, ValueLayout.JAVA_BYTE, bodyOffset(), target, place, bodyLength);
         verifyBody(0, bodyLength);
     }
 
-    /** A copy of what follows the prefix: the content of a row. */
+    /** Returns a verified copy of a row's content. */
     public byte[] content() {
         int prefix = prefixLength();
         byte[] content = copy(bodyOffset() + prefix, bodyLength - prefix);
@@ -232,7 +233,7 @@ public final class StoredRecord {
 
         private RecordChecksum() {}
 
-        /** Whether the value of a record with this body length is outside the checksum. */
+        /** Returns whether the value of a record with this body length is excluded from the checksum. */
         static boolean isLarge(int bodyLength) {
             return bodyLength > MAX_SMALL_BODY_BYTES;
         }
@@ -258,7 +259,7 @@ public final class StoredRecord {
             memory.set(StoredRecord.INT, offset, firstWord(memory, offset, end, address));
         }
 
-        /** Whether the record has a checksum that matches its bytes up to {@link #coveredEnd}. */
+        /** Returns whether the record has a checksum that matches its bytes up to {@link #coveredEnd}. */
         public static boolean matches(MemorySegment memory, long offset, long end, long address) {
             int stored = memory.get(StoredRecord.INT, offset);
             return stored >>> Byte.SIZE != 0 && stored == firstWord(memory, offset, end, address);

@@ -8,20 +8,20 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 
-/** Base-128 numbers as protobuf writes them; stateless. */
+/** Protobuf's base-128 varints. */
 public final class Varint {
 
     private static final int MAX_BYTES = 10;
 
     private Varint() {}
 
-    /** Number of bytes that {@code value}, taken as unsigned, needs. */
+    /** Returns the encoded size of an unsigned value. */
     public static int size(long value) {
-        // 7 bits a byte: (bits + 6) / 7, and one byte for zero.
+        // Seven bits per byte: (bits + 6) / 7, and one byte for zero.
         return (70 - Long.numberOfLeadingZeros(value | 1)) / 7;
     }
 
-    /** Writes at {@code position} and returns the position behind. */
+    /** Writes a value and returns the position after it. */
     static int write(ByteBuffer target, int position, long value) {
         long rest = value;
         int at = position;
@@ -33,7 +33,7 @@ public final class Varint {
         return at;
     }
 
-    /** Writes at {@code offset} and returns the offset behind. */
+    /** Writes a value and returns the offset after it. */
     public static long write(MemorySegment target, long offset, long value) {
         long rest = value;
         long at = offset;
@@ -45,7 +45,7 @@ public final class Varint {
         return at;
     }
 
-    /** Reads at {@code offset}; the number takes {@link #size} bytes if it was written the shortest way. */
+    /** Reads a value, which occupies {@link #size} bytes if it is minimally encoded. */
     public static long read(MemorySegment memory, long offset) {
         long value = 0;
         for (int i = 0; i < MAX_BYTES; i++) {
@@ -55,6 +55,6 @@ public final class Varint {
                 return value;
             }
         }
-        throw new IllegalStateException("number without an end at " + offset);
+        throw new IllegalStateException("unterminated varint at " + offset);
     }
 }

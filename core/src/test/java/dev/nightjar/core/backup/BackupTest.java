@@ -47,7 +47,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** What is backed up and restored is the same store: keys, history, and what there is beside them. */
+/** A restored backup must equal the original store in keys, history and metadata. */
 class BackupTest {
 
     private static final String VERSION = "3.7";
@@ -83,7 +83,7 @@ class BackupTest {
         return "key%02d".formatted(number).getBytes(UTF_8);
     }
 
-    /** Some puts and deletes in one revision. */
+    /** Writes one revision of random puts and deletes. */
     private void write(Random random) {
         WriteTxn txn = store.begin();
         for (int key = random.nextInt(KEYS); key < KEYS; key += 1 + random.nextInt(KEYS)) {
@@ -108,7 +108,7 @@ class BackupTest {
                                 Math.min(store.currentRevision() - Math.max(0, store.compactedRevision()), 10)));
                 commit();
                 boolean more = true;
-                while (more) { // a part of it, or all
+                while (more) { // sometimes leave the compaction unfinished
                     more = random.nextInt(5) > 0 && store.compaction().forgetStep(10);
                 }
                 more = true;
@@ -148,7 +148,7 @@ class BackupTest {
         }
     }
 
-    /** Goes on with what is restored from a backup. */
+    /** Replaces the test's store with one restored from a backup. */
     private void replace(MemorySegment backup, String name, long raiseBy) throws IOException {
         restore(backup, name, raiseBy);
         store.close();
@@ -158,8 +158,8 @@ class BackupTest {
     }
 
     /**
-     * Hashes at all revisions that can be read, and what watchers from there are told. Of the compacted revision a
-     * store knows the hash from before the compaction, and one that was restored does not.
+     * Returns the hash and key count at each readable revision, and all watch events. The hash at the compacted
+     * revision is omitted, because only the original store remembers it.
      */
     private static List<String> history(MvccStore store) {
         List<String> history = new ArrayList<>();
@@ -173,7 +173,7 @@ class BackupTest {
         }
         store.changes().scan(Math.max(1, store.compactedRevision()), store.publishedRevision(), change -> {
             byte[] previous = store.changes().previous(change);
-            // What the compacted revision itself replaced is gone sooner or later.
+            // Compaction eventually drops the previous values at the compacted revision.
             boolean hasPrevious = previous != null && change.revision() > store.compactedRevision();
             history.add(event(change) + (hasPrevious ? " was " + Arrays.hashCode(previous) : ""));
             return true;
@@ -187,7 +187,7 @@ class BackupTest {
     }
 
     @Test
-    void names_that_an_earlier_version_admitted_beyond_the_limit_are_restored_and_can_be_deleted() throws IOException {
+    void overlong_names_from_earlier_versions_are_restored_and_can_be_deleted() throws IOException {
         String name = "n".repeat(40_000);
         assertThat(registries.auth().addRole(name)).isNull();
         assertThat(registries
@@ -204,7 +204,7 @@ class BackupTest {
     }
 
     @Test
-    void members_that_were_removed_are_in_the_bucket_that_etcd_has_for_them() throws IOException {
+    void removed_members_are_written_to_the_members_removed_bucket() throws IOException {
         registries.members().set(Member.newBuilder().setID(10).setName("a").build());
         assertThat(registries.members().add(Member.newBuilder().setID(-1).build(), 0))
                 .isNull();
@@ -219,7 +219,7 @@ class BackupTest {
     }
 
     @Test
-    void the_history_is_restored_as_it_was() throws IOException {
+    void history_is_restored_unchanged() throws IOException {
         for (int seed = 0; seed < 8; seed++) {
             Random random = new Random(seed);
             writeMuch(random, 300);
@@ -233,7 +233,7 @@ class BackupTest {
     }
 
     @Test
-    void a_backup_is_of_one_moment_whatever_is_written_meanwhile() throws IOException {
+    void backup_is_isolated_from_concurrent_writes() throws IOException {
         Random random = new Random(3);
         writeMuch(random, 300);
         List<String> before = history(store);
@@ -254,7 +254,9 @@ class BackupTest {
         while (store.compaction().forgetStep(Long.MAX_VALUE)) {
             assertThat(store.compactedRevision()).isPositive();
         }
-        assertThat(store.compaction().forgottenRevision()).as("nothing is held").isEqualTo(store.compactedRevision());
+        assertThat(store.compaction().forgottenRevision())
+                .as("backup no longer blocks compaction")
+                .isEqualTo(store.compactedRevision());
         replace(backup, "restored", 0);
         assertThat(history(store)).isEqualTo(before);
     }
@@ -292,7 +294,7 @@ class BackupTest {
         assertThat(registries.auth().view().content()).isEqualTo(auth);
         assertThat(registries.alarms().all()).containsExactly(alarm);
         assertThat(left(-1)).isEqualTo(60_000);
-        assertThat(left(7)).as("a minute of it had gone by").isEqualTo(540_000);
+        assertThat(left(7)).as("elapsed TTL is preserved").isEqualTo(540_000);
         assertThat(lease(7).keys()).containsExactly(key(1));
     }
 
@@ -305,7 +307,7 @@ class BackupTest {
     }
 
     @Test
-    void a_raised_revision_ends_watches_from_before_and_survives_another_backup() throws IOException {
+    void revision_bump_compacts_the_history_and_survives_another_backup() throws IOException {
         writeMuch(new Random(5), 50);
         long before = store.publishedRevision();
         MemorySegment backup = backUp();
@@ -319,12 +321,9 @@ class BackupTest {
         assertThat(history(store)).isEqualTo(raised);
     }
 
-    /**
-     * Until etcd 3.5 the file tells neither its version nor the newest term, and a lease has no other time than its
-     * whole.
-     */
+    /** Up to etcd 3.5, a snapshot has no storage version, term or remaining lease TTL. */
     @Test
-    void a_file_of_an_old_etcd_is_restored_also_in_the_middle_of_a_compaction() throws IOException {
+    void old_etcd_snapshot_with_an_unfinished_compaction_is_restored() throws IOException {
         List<Pair> changes = List.of(
                 change(2, KeyValue.newBuilder().setCreateRevision(2).setVersion(1)),
                 change(
@@ -366,14 +365,14 @@ class BackupTest {
     }
 
     @Test
-    void a_file_of_a_later_etcd_is_refused() throws IOException {
+    void snapshot_of_a_newer_etcd_is_rejected() throws IOException {
         Database database = Database.open(backUp());
         assertThatThrownBy(() -> StoreRestore.from(database, "3.6"))
-                .hasMessage("the file is of etcd 3.7.0, and this version reads those up to 3.6");
+                .hasMessage("the snapshot was written by etcd 3.7.0; the newest supported version is 3.6");
     }
 
     @Test
-    void whatever_bytes_change_the_file_is_restored_or_refused() throws IOException {
+    void corrupt_snapshot_is_restored_or_rejected_with_an_io_exception() throws IOException {
         Random random = new Random(9);
         writeMuch(random, 100);
         byte[] whole = backUp().toArray(ValueLayout.JAVA_BYTE);

@@ -24,12 +24,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What is written is read again; what was changed since is told, whatever it is. */
 class DatabaseTest {
 
     private static final int FLIPS = 20_000;
 
-    /** Pairs with keys and values of random length, in order. */
+    /** Returns sorted random pairs. */
     private static List<Pair> pairs(Random random, int count, int mostKeyBytes, int mostValueBytes) {
         TreeMap<byte[], byte[]> pairs = new TreeMap<>(Arrays::compareUnsigned);
         while (pairs.size() < count) {
@@ -98,7 +97,7 @@ class DatabaseTest {
         "200, 10, 30000",
         "7, 1, 9000000"
     })
-    void bucketsAreReadAsTheyWereWritten(int count, int mostKeyBytes, int mostValueBytes) throws IOException {
+    void buckets_round_trip(int count, int mostKeyBytes, int mostValueBytes) throws IOException {
         Random random = new Random(count);
         List<Pair> pairs = pairs(random, count, mostKeyBytes, mostValueBytes);
         List<Pair> others = pairs(random, 100, 10, 100);
@@ -112,16 +111,16 @@ class DatabaseTest {
 
     @ParameterizedTest
     @ValueSource(ints = {100, 700, 1500, 4096, 10_000, 100_000})
-    void little_of_the_file_is_empty_whatever_the_size_of_values(int valueBytes) {
+    void pages_are_well_filled_for_any_value_size(int valueBytes) {
         List<Pair> pairs = IntStream.range(0, 2000)
                 .mapToObj(i -> Pair.of(ByteBuffer.allocate(4).putInt(i).array(), new byte[valueBytes]))
                 .toList();
         assertThat(write(List.of(Bucket.of("a", pairs)))).hasSizeLessThan(2000 * (valueBytes + 20) * 5 / 4);
     }
 
-    /** A branch with one page below it would stop bbolt in mid-delete. */
+    /** bbolt panics when it deletes from such a branch. */
     @Test
-    void no_branch_has_a_single_page_below_it() throws IOException {
+    void no_branch_has_a_single_child() throws IOException {
         for (int count = 1; count < 40_000; count += 1 + count / 7) {
             byte[] file = write(List.of(Bucket.of("a", pairs(new Random(count), count, 40, 60))));
             int at = PageWriter.META_PAGES * PageWriter.PAGE_BYTES;
@@ -137,7 +136,7 @@ class DatabaseTest {
     }
 
     @Test
-    void whatever_bytes_change_the_file_is_read_or_refused() throws IOException {
+    void corrupt_file_is_read_or_rejected_as_malformed() throws IOException {
         Random random = new Random(7);
         byte[] whole = write(List.of(
                 Bucket.of("a", pairs(random, 300, 30, 50)),
@@ -147,7 +146,7 @@ class DatabaseTest {
         for (int i = 0; i < FLIPS; i++) {
             byte[] file = whole.clone();
             for (int flips = 1 + random.nextInt(4); flips > 0; flips--) {
-                // Mostly in the heads of pages, where it hurts.
+                // Mostly in page headers, which determine the structure.
                 int page = random.nextInt(file.length / PageWriter.PAGE_BYTES) * PageWriter.PAGE_BYTES;
                 int at = page + random.nextInt(random.nextInt(3) == 0 ? PageWriter.PAGE_BYTES : 100);
                 file[at] = random.nextBoolean() ? (byte) random.nextInt(256) : (byte) (random.nextBoolean() ? 0 : -1);
@@ -162,7 +161,7 @@ class DatabaseTest {
     }
 
     @Test
-    void what_is_cut_off_is_refused() {
+    void truncated_file_is_rejected() {
         byte[] whole = write(List.of(Bucket.of("a", pairs(new Random(7), 300, 30, 50))));
         for (int length = 0; length < whole.length; length += 1 + length / 10) {
             byte[] file = Arrays.copyOf(whole, length);
@@ -170,9 +169,9 @@ class DatabaseTest {
         }
     }
 
-    /** A server may have been stopped while it wrote one of the two first pages. */
+    /** etcd may have crashed while writing a meta page. */
     @Test
-    void either_of_the_first_pages_is_enough() throws IOException {
+    void one_valid_meta_page_is_enough() throws IOException {
         byte[] whole = write(List.of(Bucket.of("a", pairs(new Random(7), 300, 30, 50))));
         for (int page = 0; page < PageWriter.META_PAGES; page++) {
             byte[] file = whole.clone();

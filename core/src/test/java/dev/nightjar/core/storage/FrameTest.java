@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 class FrameTest {
 
     @Test
-    void recordsAreEncodedAsProtobufWithTheValueLast() {
+    void records_are_encoded_as_protobuf_with_the_value_last() {
         Frame frame = new Frame();
         frame.reset(1L << 32);
         RecordFields fields = new RecordFields();
@@ -83,7 +83,7 @@ class FrameTest {
     }
 
     @Test
-    void bufferOfALargeBatchIsGivenBack() {
+    void oversized_buffer_is_freed_on_reset() {
         Frame frame = new Frame();
         frame.reset(1L << 32);
         LogSteps.put(frame, 2, "a", "x".repeat(Frame.RETAINED_BYTES));
@@ -94,7 +94,7 @@ class FrameTest {
     }
 
     @Test
-    void batchBeyondTheLimitIsRefused() {
+    void frame_over_the_size_limit_is_rejected() {
         Frame frame = new Frame(2 << 20);
         frame.reset(1L << 32);
         LogSteps.put(frame, 2, "a", "x".repeat(1 << 20));
@@ -104,7 +104,7 @@ class FrameTest {
     }
 
     @Test
-    void numbersOfAllLengths() {
+    void varints_of_all_lengths_round_trip() {
         ByteBuffer buffer = ByteBuffer.allocate(16);
         for (int bits = 0; bits < Long.SIZE; bits++) {
             for (long value : new long[] {1L << bits, (1L << bits) - 1, -1L << bits}) {

@@ -27,9 +27,8 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A file system in memory that does to a store what disks and machines do: it loses and tears what was not synced,
- * takes only part of a write, runs full, fails, flips bits. It refuses to map what has never been written: a machine
- * may end a process that reads it. Thread-safe.
+ * An in-memory file system for fault tests of the store. It simulates torn and lost writes, short reads and writes, a
+ * full disk, I/O errors and bit flips. Mapping a hole fails, since that can raise SIGBUS on a real disk. Thread-safe.
  */
 public final class HostileFileSystem implements FileSystem {
 
@@ -46,14 +45,14 @@ public final class HostileFileSystem implements FileSystem {
     private long readBytes;
     private long operationsLeft = Long.MAX_VALUE;
 
-    // ---- what a test can do to it
+    // ---- fault injection
 
-    /** Lets this many bytes more be written; then the disk is full. */
+    /** Sets how many more bytes can be written. */
     public synchronized void setFreeBytes(long bytes) {
         freeBytes = bytes;
     }
 
-    /** When a write that must not fail finds the disk full, somebody frees so much, this often. */
+    /** Makes the next {@code times} calls of {@link #reclaimSpace} each free {@code bytes}. */
     public synchronized void freeWhenAsked(int times, long bytes) {
         reliefs = times;
         reliefBytes = bytes;
@@ -69,17 +68,17 @@ public final class HostileFileSystem implements FileSystem {
         return true;
     }
 
-    /** Makes the next syncs of a file fail. */
+    /** Makes the next {@code count} fsyncs fail. */
     public synchronized void failSyncs(int count) {
         failingSyncs = count;
     }
 
-    /** From now on takes only a random part of each write and gives only a random part for each read. */
+    /** Makes all later reads and writes randomly short. */
     public synchronized void writeShort(Random random) {
         shortWrites = random;
     }
 
-    /** Lets so many changes more be made; then every one fails, as if the disk had gone. */
+    /** Makes every mutating operation fail after this many more. */
     public synchronized void stopAfter(long operations) {
         operationsLeft = operations;
     }
@@ -91,7 +90,7 @@ public final class HostileFileSystem implements FileSystem {
         operationsLeft--;
     }
 
-    /** Bytes that have been asked for. */
+    /** Returns the number of bytes requested by reads. */
     public synchronized long readBytes() {
         return readBytes;
     }
@@ -100,7 +99,7 @@ public final class HostileFileSystem implements FileSystem {
         return syncs;
     }
 
-    /** Changes one byte of a file as it is and as it is on disk. */
+    /** Durably flips bits in one byte. */
     public synchronized void flip(Path path, long offset, int mask) {
         Inode inode = names.get(path);
         if (inode == null) {
@@ -111,7 +110,7 @@ public final class HostileFileSystem implements FileSystem {
         inode.syncContent();
     }
 
-    /** Cuts a file as it is and as it is on disk. */
+    /** Durably truncates a file. */
     public synchronized void truncate(Path path, long size) {
         Inode inode = names.get(path);
         if (inode == null) {
@@ -121,7 +120,7 @@ public final class HostileFileSystem implements FileSystem {
         inode.syncContent();
     }
 
-    /** Forgets a file at once. */
+    /** Durably removes a file. */
     public synchronized void lose(Path path) {
         names.remove(path);
         durableNames.remove(path);
@@ -135,15 +134,12 @@ public final class HostileFileSystem implements FileSystem {
         return inode.bytes();
     }
 
-    /** What an independent disk with the same content would hold. */
+    /** Returns an independent copy in which everything is durable. */
     public synchronized HostileFileSystem copy() {
         return survivor(Inode::copy, names);
     }
 
-    /**
-     * What is left after a power loss: all that was synced, and of each later write nothing, all or a part, as it
-     * happens.
-     */
+    /** Returns the state after power loss: all synced data, and none, part or all of each later write. */
     public synchronized HostileFileSystem crash(Random random) {
         Map<Path, Inode> survived = new TreeMap<>(durableNames);
         for (Map.Entry<Path, Inode> entry : names.entrySet()) {

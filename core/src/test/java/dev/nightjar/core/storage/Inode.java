@@ -14,16 +14,14 @@ import java.util.List;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A file of a {@link HostileFileSystem}: what it holds, and what of that would survive a power loss. Under its lock.
- */
+/** A file of a {@link HostileFileSystem}, with its cached and durable content. Guarded by that file system's lock. */
 final class Inode {
 
-    /** A change that has not been synced: bytes at an offset, or a new size if there are no bytes. */
+    /** An unsynced write, or a resize to {@code offset} if {@code bytes} is null. */
     private record Pending(long offset, byte @Nullable [] bytes) {}
 
     private MemorySegment content = Arena.ofAuto().allocate(256);
-    /** The offsets that take room on the disk; the others read as zeros. */
+    /** The allocated offsets; the others are holes. */
     private final BitSet written = new BitSet();
 
     private long size;
@@ -61,12 +59,12 @@ final class Inode {
         size = newSize;
     }
 
-    /** The beginning of the file as it is, and will be: what has never been written must not be looked at. */
+    /** Returns a live view of the start of the file, which must have no holes. */
     // The view is tied to the arena like a real mapping, and the cleanup action keeps its memory allocated.
     @SuppressWarnings({"restricted", "ReachabilityFenceUsage"})
     MemorySegment view(long bytes, Arena arena) {
         if (written.nextClearBit(0) < bytes) {
-            throw new AssertionError("a map of what has not been written");
+            throw new AssertionError("mapped a hole");
         }
         MemorySegment mapped = content;
         return mapped.asSlice(0, bytes)
@@ -78,7 +76,7 @@ final class Inode {
         return content.asSlice(0, size).toArray(ValueLayout.JAVA_BYTE);
     }
 
-    /** The same file on another disk, holes and all. */
+    /** Returns a durable copy with the same holes. */
     Inode copy() {
         Inode copy = new Inode();
         copy.resize(size);
@@ -117,7 +115,7 @@ final class Inode {
                 left.write(change.offset, bytes);
             }
         }
-        // What a disk brings back after a crash it can bring back again, so nothing of it is a hole.
+        // A recovered file has no holes.
         left.written.set(0, (int) left.size);
         left.syncContent();
         return left;

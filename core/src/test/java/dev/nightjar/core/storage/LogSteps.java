@@ -11,7 +11,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Short words for what tests do with a log: keys and values as text, each put its own frame. */
+/** Helpers that write and read a log with string keys and values. */
 public final class LogSteps {
 
     private LogSteps() {}
@@ -30,7 +30,7 @@ public final class LogSteps {
         return place;
     }
 
-    /** Appends a frame of one put; the applied index is the revision. */
+    /** Appends a frame with one put, using the revision as the applied index. */
     public static void append(RecordStore log, long revision, String key, String value) {
         Frame frame = log.begin();
         put(frame, revision, key, value);

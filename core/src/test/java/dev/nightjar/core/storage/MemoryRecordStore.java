@@ -17,15 +17,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The plainest record store there is: frames in a sorted map. Survives {@link #close}, so that it can be opened again.
- */
+/** A minimal in-memory record store. It keeps its content after {@link #close}, so it can be reopened. */
 public final class MemoryRecordStore implements RecordStore {
 
     private static final long FIRST_PLACE = 1L << Integer.SIZE;
 
     private final Frame frame = new Frame();
-    /** Frames by place; records are read out of their copies. */
+    /** Encoded frames by address. */
     private final TreeMap<Long, byte[]> frames = new TreeMap<>();
 
     private FrameInfo last = FrameInfo.FRESH;
@@ -214,7 +212,7 @@ public final class MemoryRecordStore implements RecordStore {
 
     @Override
     public void rejectImage(CorruptStoreException cause) {
-        throw new IllegalStateException("there is no image");
+        throw new IllegalStateException("there is no index snapshot");
     }
 
     @Override

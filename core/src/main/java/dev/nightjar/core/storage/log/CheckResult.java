@@ -10,11 +10,11 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * The outcome of one check.
+ * The result of one offline check.
  *
- * @param subject what was looked at
- * @param detail what it holds, in a few words
- * @param findings what is wrong with it; empty if nothing is
+ * @param subject what was checked
+ * @param detail a short summary of its content
+ * @param findings the problems found, if any
  */
 public record CheckResult(String subject, String detail, List<Finding> findings) {
 
@@ -23,23 +23,18 @@ public record CheckResult(String subject, String detail, List<Finding> findings)
     }
 
     /**
-     * One thing that is not as it was written.
+     * A problem in a file.
      *
-     * @param kind what a start would make of it
-     * @param file where it is
-     * @param offset in bytes, of the frame, header or chunk that is bad
-     * @param what the sentence for the operator, without file and offset
+     * @param offset byte offset of the invalid frame, header or chunk
+     * @param what description for the operator, without file and offset
      */
     public record Finding(Kind kind, String file, long offset, String what) {
 
-        /** What a start would make of a finding. */
+        /** How recovery treats a finding. */
         public enum Kind {
-            /** Something that was safe on disk has changed or is gone. */
+            /** Durable data has changed or is missing. */
             DAMAGE,
-            /**
-             * An interrupted write, or a file that nobody needs: a start cuts it off or removes it, and nothing is
-             * lost.
-             */
+            /** A torn write or an obsolete file. Recovery removes it without data loss. */
             CUT_AT_START
         }
 
@@ -51,7 +46,6 @@ public record CheckResult(String subject, String detail, List<Finding> findings)
             return new Finding(Kind.CUT_AT_START, file.toString(), offset, what);
         }
 
-        /** What an exception says. */
         public static Finding of(CorruptStoreException cause) {
             Kind kind = cause instanceof OldImageException ? Kind.CUT_AT_START : Kind.DAMAGE;
             return new Finding(kind, cause.file(), cause.offset(), cause.what());

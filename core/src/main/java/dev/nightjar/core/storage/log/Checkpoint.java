@@ -20,11 +20,12 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * The file {@code checkpoint} of a copy of the log: it is written last, and says where the log ends, so that neither a
- * missing nor a shortened segment goes unnoticed.
+ * A consistent copy of the log made of hard links, which serves as the Raft snapshot. This record is its manifest, the
+ * file {@code checkpoint}. The manifest is written last and says where the log ends, so a missing or truncated segment
+ * is detected.
  *
- * @param endPosition how far the log has come with the end of the last segment
- * @param last what the newest frame says
+ * @param endPosition log position of the end of the last segment
+ * @param last the state after the last frame
  */
 public record Checkpoint(long endPosition, FrameInfo last) {
 
@@ -36,7 +37,8 @@ public record Checkpoint(long endPosition, FrameInfo last) {
     private static final String COMPACTED = "compacted-revision";
 
     /**
-     * Hard-links all segments but the active one, and the image. The copy counts once it is {@link #complete}.
+     * Hard-links the index snapshot and all segments but the active one. The copy is valid only after
+     * {@link #complete}.
      *
      * @param target an empty directory
      */
@@ -78,7 +80,7 @@ public record Checkpoint(long endPosition, FrameInfo last) {
                             Long.parseLong(text(values, REVISION)),
                             Long.parseLong(text(values, COMPACTED))));
         } catch (IllegalArgumentException e) {
-            throw new CorruptStoreException(path, 0, "a number is missing or malformed");
+            throw new CorruptStoreException(path, 0, "a field is missing or malformed");
         }
     }
 
@@ -96,7 +98,7 @@ public record Checkpoint(long endPosition, FrameInfo last) {
         var _ = requireWhole(files, directory);
     }
 
-    /** Checks every byte of the copy in a directory and changes nothing; the files are closed again. */
+    /** Verifies every byte of the checkpoint without changing it. The returned segments are closed. */
     Recovery.Result inspect(FileSystem files, Path directory) throws IOException {
         Recovery.Result found = Recovery.inspect(new ReadOnlyFileSystem(files), directory, endPosition, true);
         found.close();
@@ -107,7 +109,7 @@ public record Checkpoint(long endPosition, FrameInfo last) {
         return found;
     }
 
-    /** Checks a checkpoint, in which nothing may be left to repair: its files are shared with whoever made it. */
+    /** Rejects a checkpoint that needs any repair, since its files are shared with the log that created it. */
     private static Recovery.Result requireWhole(FileSystem files, Path checkpoint) throws IOException {
         Recovery.Result inspection = read(files, checkpoint).inspect(files, checkpoint);
         if (!inspection.findings().isEmpty()) {
@@ -117,7 +119,7 @@ public record Checkpoint(long endPosition, FrameInfo last) {
         return inspection;
     }
 
-    /** Checks a checkpoint and makes its files, by hard links, a log in a data directory that does not count yet. */
+    /** Verifies a checkpoint and hard-links its files into a new data directory, which is not yet current. */
     static Path unpack(FileSystem files, Path checkpoint, StoreDirectory store) throws IOException {
         Recovery.Result source = requireWhole(files, checkpoint);
         Segment last = source.segments().getLast();
@@ -129,7 +131,7 @@ public record Checkpoint(long endPosition, FrameInfo last) {
         if (files.exists(image)) {
             files.link(data.resolve(Images.NAME), image);
         }
-        // What the checkpoint shares is never appended to.
+        // Add an active segment, since shared files must never be appended to.
         SegmentHeader next = SegmentHeader.after(last, source.nextFileId(), source.last(), last.endPosition());
         Segment.create(files, data, next).seal();
         return data;

@@ -26,18 +26,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The image of the owner's memory beside the segments: with it a start reads the end of the log only. Maintenance
- * thread, after recovery.
+ * Manages the index snapshot next to the segments, which lets a start replay only the end of the log. Confined to the
+ * maintenance thread after recovery.
  *
- * <p>An image is a help, no more: if it is missing or damaged, the whole log is read.
+ * <p>The snapshot is only an optimization: if it is missing or corrupt, the whole log is replayed.
  */
 final class Images {
 
     static final String NAME = "index";
 
     /**
-     * An image is written again when the log has grown by this part of a segment and by this part of the last image:
-     * what is behind it is read at the next start by a machine that has not been compiled yet, some 5 µs a record.
+     * A new snapshot is due when the log has grown by half a segment and by an eighth of the last snapshot's size.
+     * Replay costs about 5 µs per record in a cold JVM.
      */
     private static final int SEGMENT_DIVISOR = 2;
 
@@ -47,7 +47,7 @@ final class Images {
 
     private final FileSystem files;
     private final Path directory;
-    /** Position of the newest image, 0 if there is none. */
+    /** Log position of the current snapshot, or 0 if there is none. */
     private volatile long position;
 
     private volatile long sizeBytes;
@@ -58,7 +58,7 @@ final class Images {
         this.directory = directory;
     }
 
-    /** The image of a log, null if there is none that can be used. */
+    /** Opens the snapshot, or returns null if it is missing or unusable. */
     static @Nullable ImageReader open(FileSystem files, Path directory) throws IOException {
         Path path = directory.resolve(NAME);
         if (!files.exists(path)) {
@@ -67,12 +67,12 @@ final class Images {
         try {
             return ImageReader.open(files, path);
         } catch (CorruptStoreException e) {
-            LOG.warn("the index image cannot be used, so the whole log is read: {}", e.getMessage());
+            LOG.warn("the index snapshot is unusable; replaying the whole log: {}", e.getMessage());
             return null;
         }
     }
 
-    /** An image that belongs to a log, null if there is none: its position has to be in the log. */
+    /** Returns the snapshot if it belongs to the recovered log; otherwise closes it and returns null. */
     static @Nullable ImageReader fitting(@Nullable ImageReader image, Recovery.Result recovered) throws IOException {
         if (image == null) {
             return null;
@@ -81,13 +81,13 @@ final class Images {
             return image;
         }
         image.close();
-        LOG.warn("the index image is not of this log, so the whole log is read");
+        LOG.warn("the index snapshot belongs to another log; replaying the whole log");
         return null;
     }
 
     /**
-     * Whether an image is of this log, and of no copy of it that has grown apart. If the file that its position lies in
-     * has been packed since, the bytes that would tell the latter are gone.
+     * Returns whether a snapshot belongs to this log rather than to a diverged copy. Divergence cannot be detected once
+     * the segment at the snapshot's position has been merged.
      */
     static boolean fits(ImageHead head, SegmentTable table) {
         Segment holder = table.get(table.indexOfSequence(head.sequence()));
@@ -98,7 +98,6 @@ final class Images {
         return header.storeId() == head.storeId() && contains && reaches;
     }
 
-    /** Notes the image that the log was opened with. */
     void opened(ImageReader image) {
         noted(image.head(), image.sizeBytes());
     }
@@ -109,28 +108,27 @@ final class Images {
         sizeBytes = bytes;
     }
 
-    /** The owner could not use it. */
     void rejected(CorruptStoreException cause) {
-        LOG.warn("the index image cannot be used, so the whole log is read: {}", cause.getMessage());
+        LOG.warn("the index snapshot is unusable; replaying the whole log: {}", cause.getMessage());
         position = 0;
         cleanRevision = Long.MAX_VALUE;
         sizeBytes = 0;
     }
 
     /**
-     * Up to this revision the image holds nothing that a later change has superseded: a tombstone above it is still
-     * needed, to take away at the next start what the image brings.
+     * Returns the revision at or below which the snapshot holds no superseded changes. Newer tombstones must be kept,
+     * because replay needs them to delete keys that the snapshot contains.
      */
     long cleanRevision() {
         return cleanRevision;
     }
 
-    /** From how many bytes behind the last image on another one is worth its cost. */
+    /** Returns the log growth after which a new snapshot is due. */
     long worthBytes(long segmentBytes) {
         return Math.max(segmentBytes / SEGMENT_DIVISOR, sizeBytes / IMAGE_DIVISOR);
     }
 
-    /** Bytes of the log behind the last image. */
+    /** Returns the size of the log after the snapshot's position. */
     long bytesBehind(SegmentTable table) {
         long behind = 0;
         for (int i = table.count() - 1; i >= 0; i--) {
@@ -145,7 +143,7 @@ final class Images {
         return behind;
     }
 
-    /** What the segments up to a position count, the last of which has so many bytes of rows before it. */
+    /** Returns the usage of the segments up to a position; {@code rowBytes} is that of the last one at the position. */
     private static Map<Integer, ImageHead.Account> accounts(SegmentTable table, long position, long rowBytes) {
         Map<Integer, ImageHead.Account> accounts = new HashMap<>();
         int last = table.indexOfSequence(Place.sequence(position));
@@ -159,7 +157,7 @@ final class Images {
         return accounts;
     }
 
-    /** The segments before the one that a position lies in, as far as they are complete. */
+    /** Returns the sealed segments before the one that contains a position. */
     private static Map<Integer, SealedSegment> sealed(SegmentTable table, long position) {
         Map<Integer, SealedSegment> sealed = new HashMap<>();
         for (int i = 0; i < table.indexOfSequence(Place.sequence(position)); i++) {
@@ -199,7 +197,7 @@ final class Images {
         });
     }
 
-    /** Gives a checkpoint the image, if there is one: it is never changed, only replaced. */
+    /** Hard-links the snapshot, if any, into a checkpoint. This is safe because it is replaced, never modified. */
     void link(Path target) throws IOException {
         Path path = directory.resolve(NAME);
         if (files.exists(path)) {

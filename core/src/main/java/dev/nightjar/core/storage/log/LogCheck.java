@@ -25,11 +25,11 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the files of a log that nobody has open, and reports what each holds and every damage. Changes nothing. One
- * thread, once.
+ * Verifies the files of a closed log without changing them, and reports their content and all corruption. Not
+ * thread-safe.
  *
- * <p>Each file is looked at by itself, so that one damage does not hide the next; then the log as a whole, as a start
- * would.
+ * <p>Each file is first checked on its own, so that one error does not hide the next. The log is then checked as a
+ * whole, as recovery would.
  */
 public final class LogCheck {
 
@@ -48,10 +48,10 @@ public final class LogCheck {
     }
 
     /**
-     * Checks the log of a store, all but what its image says.
+     * Checks the log of a store, except for the content of its index snapshot.
      *
      * @param root the store's directory
-     * @return the log, which the caller closes; null if there is none, or none that a start would take
+     * @return the log, which the caller closes; null if there is none or recovery would reject it
      */
     public static @Nullable StoredLog check(FileSystem files, Path root, Consumer<CheckResult> report)
             throws IOException {
@@ -65,7 +65,7 @@ public final class LogCheck {
         }
         Path data = look.data();
         if (data == null) {
-            report.accept(new CheckResult("store", "nothing was ever written", look.findings()));
+            report.accept(new CheckResult("store", "empty", look.findings()));
             return null;
         }
         report.accept(new CheckResult("store", "the segments are in " + data.getFileName(), look.findings()));
@@ -80,9 +80,9 @@ public final class LogCheck {
     }
 
     /**
-     * Checks a checkpoint: its segments, its end, the checksums of its image.
+     * Checks the segments, manifest and index snapshot checksums of a checkpoint.
      *
-     * @return the consensus log's entry at which it ends; 0 if that cannot be told
+     * @return its applied index, or 0 if the manifest is unreadable
      */
     public static long checkCheckpoint(FileSystem files, Path checkpoint, Consumer<CheckResult> report)
             throws IOException {
@@ -131,7 +131,7 @@ public final class LogCheck {
         if (files.exists(image)) {
             try (ImageReader reader = ImageReader.open(files, image)) {
                 while (reader.next() != null) {
-                    // Its checksum is all that counts here.
+                    // Reading a chunk verifies its checksum.
                 }
             } catch (CorruptStoreException e) {
                 found.add(Finding.of(e));
@@ -148,7 +148,7 @@ public final class LogCheck {
         int sequence = 0;
         for (SegmentName name : Recovery.names(files, directory)) {
             if (name.firstSequence() <= sequence) {
-                // Replaced by the packed file before it, so nobody reads it.
+                // Superseded by the preceding merged segment.
                 continue;
             }
             SegmentWalk walk = SegmentWalk.walk(files, directory, name, storeId);
@@ -195,10 +195,7 @@ public final class LogCheck {
         report.accept(new CheckResult(subject, detail, findings));
     }
 
-    /**
-     * Looks at one segment file by itself, from its header to its last byte, and goes on behind each damage.
-     * {@link Recovery} stops at the first, and knows how the files follow each other. One thread, once.
-     */
+    /** Checks every byte of one segment file in isolation. Unlike {@link Recovery}, it continues after an error. */
     private static final class SegmentWalk {
 
         private final SegmentName name;
@@ -215,11 +212,7 @@ public final class LogCheck {
             this.path = path;
         }
 
-        /**
-         * Reads a file.
-         *
-         * @param storeId of the log; 0 to take the one in the file's header
-         */
+        /** @param storeId the expected store ID, or 0 to accept the one in the header */
         static SegmentWalk walk(FileSystem files, Path directory, SegmentName name, long storeId) throws IOException {
             Path path = name.in(directory);
             SegmentWalk walk = new SegmentWalk(name, path);
@@ -243,7 +236,7 @@ public final class LogCheck {
                 last = found.before();
             }
             if (name.packed()) {
-                // Only what is durable is packed, and all before it was durable too.
+                // Only durable segments are merged, so everything before this one was durable too.
                 syncedPosition = Math.max(syncedPosition, Place.position(name.firstSequence(), 1));
             }
             long origin = header == null ? storeId : header.storeId();
@@ -270,7 +263,7 @@ public final class LogCheck {
             }
         }
 
-        /** Returns the offset behind it. */
+        /** Checks a frame and returns the offset after it. */
         private long frame(MemorySegment content, long offset, FrameFormat.Header frame) {
             syncedPosition = Math.max(syncedPosition, frame.syncedPosition());
             FrameInfo info = frame.info();
@@ -286,7 +279,7 @@ public final class LogCheck {
             return offset + frame.totalBytes();
         }
 
-        /** Offset of the next frame at or behind an offset, the size of the file if there is none. */
+        /** Returns the offset of the next valid frame header, or the file size if there is none. */
         private long next(MemorySegment content, long from, long storeId) {
             for (long offset = from; offset <= content.byteSize() - FrameFormat.HEADER_BYTES; offset++) {
                 if (FrameFormat.readHeader(content, offset, origin(storeId, offset)) != null) {

@@ -16,18 +16,19 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Shows the owner of a log what it has to know of it at the start. One thread, once.
+ * Replays the log into the index at startup. Not thread-safe.
  *
- * <p>Without an image that is every record. With one, whose position is P:
+ * <p>Without an index snapshot every record is replayed. With a snapshot at position P:
  *
  * <pre>
- *   file before P, of which the image knows       nothing; what the segment counts comes from the image
- *   file before P, packed since                   its changes have moved: the owner notes the new places of those it has
- *   file that P lies in, as it was                what is behind P
- *   file that P lies in, packed since             changes up to P's revision have moved, all else is new
- *   file behind P                                 everything
+ *   segment before P, known to the snapshot   skipped; its usage comes from the snapshot
+ *   segment before P, merged since            its changes are reported as moved
+ *   segment containing P, unchanged           the records after P are replayed
+ *   segment containing P, merged since        changes up to P's revision are reported as moved, the others replayed
+ *   segment after P                           all records are replayed
  * </pre>
- * Rows are shown from some point on without a gap, so that the last one of an id counts.
+ *
+ * <p>The replayed rows are a gapless suffix of all rows, so the last one for each ID wins.
  */
 final class LogReplay {
 
@@ -98,7 +99,7 @@ final class LogReplay {
         }
     }
 
-    /** Whether a segment is not before the one from which on rows are known to count. */
+    /** Returns whether a segment is at or after the start of the last complete rewrite of the rows. */
     private boolean isBehind(Segment segment) {
         Segment holder = table.find(Place.fileId(resetPlace.get()));
         return holder == null

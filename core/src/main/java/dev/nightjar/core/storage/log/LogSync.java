@@ -20,16 +20,20 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Makes durable what has been appended to a log. Any thread, unless a method says otherwise. */
+/**
+ * Tracks how far the log is durable, and runs its fsyncs. Thread-safe unless noted.
+ *
+ * <p>The first I/O failure fails the log permanently, because the state on disk is then unknown.
+ */
 final class LogSync {
 
     /**
-     * So much is written before the background is asked to sync it. A disk that has tens of megabytes to write at once
-     * holds up the sync of the consensus log, and all writes with it, for a tenth of a second.
+     * A background fsync starts after this many bytes. Flushing tens of megabytes at once would stall the Raft log's
+     * fsyncs, and so all writes, for 100 ms.
      */
     static final int UNSYNCED_BYTES = 1 << 20;
 
-    /** Held for the length of one fsync; guards sealing and {@link Segment}'s synced length. Appending takes none. */
+    /** Held during an fsync. Guards sealing and each segment's synced length; appends do not take it. */
     final ReentrantLock lock = new ReentrantLock();
 
     private final SegmentSet segments;
@@ -38,27 +42,26 @@ final class LogSync {
     private final Executor background;
     private volatile long position;
 
-    /** Whether another log has taken the place of this one; under the lock. */
+    /** Whether another log has replaced this one. Guarded by {@link #lock}. */
     private boolean ended;
 
-    /** What has been appended since the background was asked to sync; apply thread. */
+    /** Bytes appended since the last background fsync was requested. Confined to the apply thread. */
     private long unsyncedBytes;
 
     private final AtomicBoolean asked = new AtomicBoolean();
 
-    /** @param tail how far the log has been written */
     LogSync(SegmentSet segments, Supplier<Tail> tail, Executor background) {
         this.segments = segments;
         this.tail = tail;
         this.background = background;
     }
 
-    /** Up to here the log is durable. */
+    /** Returns the position up to which the log is durable. */
     long position() {
         return position;
     }
 
-    /** Makes durable what recovery found: after a crash of the process alone it may still be in memory only. */
+    /** Syncs the recovered segments, which after a process crash may exist only in the page cache. */
     void secure() throws IOException {
         SegmentTable table = segments.table();
         for (int i = 0; i < table.count() - 1; i++) {
@@ -70,7 +73,7 @@ final class LogSync {
         position = active.endPosition();
     }
 
-    /** Syncs everything; returns the applied index that it reaches. */
+    /** Syncs everything appended so far and returns its applied index. */
     long sync() throws IOException {
         lock.lock();
         try {
@@ -94,7 +97,7 @@ final class LogSync {
         }
     }
 
-    /** The same without a look at whether the log has stopped. Under the lock. */
+    /** Syncs up to {@code end} without checking for an earlier failure. The caller holds the lock. */
     long upTo(Tail end) throws IOException {
         if (ended) {
             return end.info().appliedIndex();
@@ -110,12 +113,12 @@ final class LogSync {
         return end.info().appliedIndex();
     }
 
-    /** What this log holds is durable elsewhere: there is nothing to sync any more. Under the lock. */
+    /** Turns later syncs into no-ops, after another log has replaced this one. The caller holds the lock. */
     void end() {
         ended = true;
     }
 
-    /** Notes that so much was appended; apply thread. */
+    /** Called by the apply thread after each append. */
     void appended(int bytes) {
         unsyncedBytes += bytes;
         if (unsyncedBytes >= UNSYNCED_BYTES) {
@@ -123,14 +126,14 @@ final class LogSync {
         }
     }
 
-    /** Has the background sync all; apply thread. */
+    /** Requests a background fsync. Called by the apply thread. */
     void syncSoon() {
         unsyncedBytes = 0;
         if (asked.compareAndSet(false, true)) {
             try {
                 background.execute(this::syncInBackground);
             } catch (RejectedExecutionException e) {
-                // The store is about to be closed, which syncs.
+                // The store is closing, and will sync then.
                 asked.set(false);
             }
         }
@@ -152,18 +155,18 @@ final class LogSync {
         return failure.get() != null;
     }
 
-    /** Notes why the log stops; the first reason counts. */
+    /** Fails the log permanently. Only the first cause is kept. */
     void stop(Throwable reason) {
         failure.compareAndSet(null, reason);
     }
 
-    /** Stops the log and returns what to throw. */
+    /** Fails the log and returns the exception to throw. */
     StoreFailedException failed(String what, IOException reason) {
         stop(reason);
-        return new StoreFailedException(what + " failed, the store stops: " + reason.getMessage(), reason);
+        return new StoreFailedException(what + " failed, stopping the store: " + reason.getMessage(), reason);
     }
 
-    /** @throws StoreFailedException if the log has stopped */
+    /** @throws StoreFailedException if the log has failed or is closed */
     void requireRunning() {
         Throwable reason = failure.get();
         if (reason != null) {
@@ -172,16 +175,16 @@ final class LogSync {
     }
 
     /**
-     * How far a log has been written; immutable.
+     * The end of the log.
      *
-     * @param segment the newest one
-     * @param end of its last frame, in bytes
-     * @param info what that frame says
-     * @param rowBytes bytes of rows in the segment
+     * @param segment the active segment
+     * @param end offset after its last frame
+     * @param info the state after that frame
+     * @param rowBytes size of the rows in the segment
      */
     record Tail(Segment segment, long end, FrameInfo info, long rowBytes) {
 
-        /** The end of a segment to which nobody appends just now. */
+        /** Returns the end of a segment. Must not run concurrently with an append. */
         static Tail of(Segment segment, FrameInfo info) {
             return new Tail(
                     segment, segment.end(), info, segment.usage().account().rowBytes());

@@ -25,44 +25,41 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gives space back: copies what is still needed of some adjacent sealed segments into one new file that takes their
- * place. Maintenance thread only; every step is bounded, and a crash between any two of them is harmless.
+ * Reclaims disk space by copying the live records of adjacent sealed segments into one file that replaces them.
+ * Confined to the maintenance thread. Each step is bounded, and a crash between steps is harmless.
  *
  * <pre>
- *   IDLE       look for segments that are worth it
- *   COPYING    a piece of the source after the other, into a file with a temporary name
- *              then: sync, rename, and the table has the new file in the place of the old ones
- *   MOVING     tell the owner the new places, some at a time; old places are still found
- *              then: forget and delete the old files
+ *   IDLE      choose a run of segments worth merging
+ *   COPYING   copy live records to a temporary file; then sync, rename and publish it
+ *   MOVING    update the index to the new addresses while the old ones stay readable; then delete the sources
  * </pre>
  *
- * <p>A tombstone that nobody can reach may still be needed: an older put of its key may lie in a segment before, dead
- * but not yet removed, and would come back to life at the next start. So every file says up to which revision it is
- * <i>clean</i> (holds nothing that was superseded by then), and a tombstone is dropped only if all files before it are
- * clean up to its revision, and the image, too. When too many tombstones wait for that, a <i>sweep</i> packs all files
- * that are not clean, from the first on.
+ * <p>An unreachable tombstone may still be needed: an earlier segment can hold a dead put of its key, which replay
+ * would resurrect. Each segment therefore has a <i>clean revision</i>, at or below which it holds no superseded
+ * changes. A tombstone is dropped only if the index snapshot and all earlier segments are clean up to its revision.
+ * When too many tombstones are blocked, a <i>sweep</i> rewrites every segment that is not clean, oldest first.
  */
 final class Packing {
 
-    /** Bytes of the source that one step looks at: some milliseconds. */
+    /** Source bytes per step, which take a few milliseconds. */
     static final int COPY_STEP_BYTES = 1 << 20;
-    /** Places that one step tells the owner. */
+    /** Address updates per step. */
     static final int MOVE_STEP_RECORDS = 256;
-    /** So many adjacent small files are made one, even if nothing in them is dead. */
+    /** This many adjacent small segments are merged even if they hold no garbage. */
     static final int SMALL_FILES = 8;
-    /** A file is small below this part of the target size of a segment. */
+    /** A segment is small below this fraction (1/n) of the target size. */
     private static final int SMALL_DIVISOR = 8;
-    /** Less than this part of the target size is not worth a file operation. */
+    /** A merge must reclaim at least this fraction (1/n) of the target size. */
     private static final int GAIN_DIVISOR = 64;
 
     private static final int MIN_GAIN_BYTES = 1024;
-    /** If asked to be thorough, segments are packed of which this part would go. */
+    /** Defragmentation merges segments that are at least this fraction (1/n) garbage. */
     private static final int THOROUGH_DIVISOR = 16;
 
     private static final int FRAME_BYTES = 256 << 10;
-    /** What may wait to be synced: a disk that takes a whole file at once lets nobody else's sync through meanwhile. */
+    /** Limits unsynced output, because flushing a whole file at once would stall other fsyncs. */
     private static final int UNSYNCED_BYTES = 256 << 10;
-    /** A sweep begins when the tombstones that wait take more than a segment and this part of the log. */
+    /** A sweep starts when blocked tombstones exceed both one segment and this fraction (1/n) of the log. */
     private static final int SWEEP_DIVISOR = 8;
 
     private static final long NO_SWEEP = -1;
@@ -85,14 +82,14 @@ final class Packing {
     private final Installer installer;
     private final SegmentSet segments;
     private final Images images;
-    /** Revision up to which a running sweep makes all files clean. */
+    /** The clean revision that the current sweep establishes. */
     private long sweepRevision = NO_SWEEP;
 
     private State state = State.IDLE;
     private List<Segment> run = List.of();
     private @Nullable Segment target;
 
-    // COPYING: the next frame of the source, what has been collected for the next frame of the target.
+    // COPYING: the next source frame, and the output frame being built.
     private int source;
     private long offset;
     private final Frame frame = new Frame();
@@ -105,7 +102,7 @@ final class Packing {
     private boolean thorough;
     private long cleanBefore;
 
-    // MOVING: pairs of old and new place of all changes.
+    // MOVING: pairs of (old address, new address) for all copied changes.
     private long[] moves = new long[2];
     private int moveCount;
     private int moved;
@@ -125,7 +122,7 @@ final class Packing {
         this.installer = installer;
     }
 
-    /** Does one piece and tells whether there is more. */
+    /** Runs one bounded step and returns whether there is more work. */
     boolean step(RecordStore.Owner owner) throws IOException {
         try {
             return switch (state) {
@@ -143,7 +140,7 @@ final class Packing {
         return state != State.IDLE;
     }
 
-    /** Completes what is in place; gives up what is under construction. */
+    /** Completes a merge whose output is published, or aborts one that is still copying. */
     void settle(RecordStore.Owner owner) throws IOException {
         while (state == State.MOVING) {
             step(owner);
@@ -151,7 +148,7 @@ final class Packing {
         abandon();
     }
 
-    /** Gives up what is under construction; what is in place stays. */
+    /** Deletes unpublished output and returns to IDLE. */
     void abandon() throws IOException {
         Segment unfinished = state == State.COPYING ? target : null;
         reset();
@@ -181,10 +178,10 @@ final class Packing {
             return false;
         }
         SegmentHeader first = run.getFirst().header();
-        // Rows are void up to the reset: in the whole run if it lies behind, up to its place if it lies within.
+        // Rows before the last rewrite are obsolete. It may start after this run or within it.
         rowsAreVoid = resetSequence(table) >= first.firstSequence();
         if (rowsAreVoid) {
-            syncs.sync(); // what was written in their place has to be safe before they go
+            syncs.sync(); // their replacements must be durable before they are dropped
         }
         cleanBefore = Math.min(forgottenRevision, images.cleanRevision());
         for (int i = 0; table.get(i) != run.getFirst(); i++) {
@@ -201,13 +198,13 @@ final class Packing {
         return true;
     }
 
-    /** First sequence of the segment from which on rows count, 0 if all do. */
+    /** Returns the first sequence of the segment where the last rewrite of the rows starts, or 0. */
     private int resetSequence(SegmentTable table) {
         Segment holder = table.find(Place.fileId(resetPlace));
         return holder == null ? 0 : holder.header().firstSequence();
     }
 
-    /** The first run of adjacent sealed segments that is worth packing. */
+    /** Returns the first run of adjacent sealed segments that is worth merging, or an empty list. */
     private List<Segment> choose(SegmentTable table) {
         int resetSequence = resetSequence(table);
         long cleanBefore = Math.min(forgottenRevision, images.cleanRevision());
@@ -232,8 +229,8 @@ final class Packing {
     }
 
     /**
-     * Segments from {@code from} on of which enough would go: half, or less if thorough; empty if that gains too
-     * little.
+     * Returns the segments starting at {@code from} that are half garbage (less when defragmenting), or an empty list
+     * if the gain is too small.
      */
     private List<Segment> sparseRun(SegmentTable table, int from, int resetSequence, long cleanBefore) {
         List<Segment> sparse = new ArrayList<>();
@@ -270,7 +267,7 @@ final class Packing {
         return small;
     }
 
-    /** The next segment of a sweep; empty if none is due or it is over. */
+    /** Returns the next segment to sweep, or an empty list. */
     private List<Segment> sweep(SegmentTable table, boolean due) {
         if (sweepRevision == NO_SWEEP && due && images.cleanRevision() >= forgottenRevision) {
             sweepRevision = forgottenRevision;
@@ -339,7 +336,8 @@ final class Packing {
                 }
             }
         }
-        segment.verifyFrame(offset); // again: the copies have new checksums, which would hide a change since the first
+        segment.verifyFrame(
+                offset); // again: the copies have new checksums, which would hide corruption since the first check
         offset = end;
     }
 

@@ -35,19 +35,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads the segments of a directory, verifies all but the sealed ones that the image lists, and decides what to do
- * about damage. One thread, once.
+ * Loads the segments of a directory and repairs the effects of a crash. It verifies all segments except the sealed ones
+ * listed in the index snapshot, and maps each only as far as it was written. Not thread-safe.
  *
- * <p>A segment is mapped only when it is known how far it has been written, and only so far.
+ * <p>Power loss can drop unsynced writes in any order. To tell that from corruption, every frame and segment header
+ * records how far the log was durable when it was written. At the first invalid position:
  *
- * <p>A crash of the machine may lose, in any order, what had not been synced; everything else is damage that the log
- * must not be opened with. Every frame says how far the log was durable when it was written. So at the first bad place:
- *
- * <pre>
- *   some frame or header anywhere says "durable up to" beyond it   the bytes were safe once: damage, refuse
- *   none does                                                      a crash took them: cut there, drop what follows
- * </pre>
- * What is cut is replayed from the consensus log, which is kept from the last durable frame on.
+ * <ul>
+ *   <li>If any recorded synced position is beyond it, durable bytes have changed and the log is rejected.
+ *   <li>Otherwise it is a torn write, and the log is truncated there. The lost frames are reapplied from the Raft log,
+ *       which is retained from the last durable frame on.
+ * </ul>
  */
 final class Recovery {
 
@@ -64,20 +62,18 @@ final class Recovery {
     private final FileSystem files;
     private final Path directory;
     private final List<Segment> segments = new ArrayList<>();
-    /** Files whose content is in a packed file that has been loaded. */
+    /** Sources of a merged segment that has been loaded. */
     private final List<SegmentName> replaced = new ArrayList<>();
 
-    /** Whether to change anything on disk. */
+    /** False for a dry run. */
     private final boolean repairing;
 
     private FrameInfo last = FrameInfo.FRESH;
     private long syncedPosition;
-    /** What would be cut off, if nothing is to be changed; null if nothing. */
+    /** The torn write that a dry run would have truncated, if any. */
     private @Nullable Damage torn;
 
-    /**
-     * @param syncedPosition what is known from elsewhere to have been durable, 0 if nothing
-     */
+    /** @param syncedPosition a position known to have been durable, or 0 */
     private Recovery(FileSystem files, Path directory, long syncedPosition, boolean repairing) {
         this.files = files;
         this.repairing = repairing;
@@ -86,9 +82,12 @@ final class Recovery {
     }
 
     /**
-     * @param segments all segments, files open, at least one
-     * @param last what the newest frame says
-     * @param nextFileId lowest id that no file has or had
+     * The recovered log.
+     *
+     * @param segments at least one, with open files
+     * @param last the state after the last frame
+     * @param nextFileId the lowest file ID that has never been used
+     * @param findings what a dry run would have truncated or deleted
      */
     record Result(List<Segment> segments, FrameInfo last, int nextFileId, List<Finding> findings) {
 
@@ -99,10 +98,9 @@ final class Recovery {
     }
 
     /**
-     * Opens a log, repairs what a crash may have done and removes files that are of no use any more.
+     * Loads a log, truncates a torn tail and deletes obsolete files.
      *
-     * @param image what is there beside the log, null if there is none
-     * @param helpers may scan files ahead of the caller
+     * @param helpers scans files in parallel with the caller
      */
     static Result recover(FileSystem files, Path directory, @Nullable ImageReader image, Executor helpers)
             throws IOException {
@@ -145,15 +143,15 @@ final class Recovery {
         Segment tail = result.segments().getLast();
         if (tail.header().isPacked()) {
             result.close();
-            throw new CorruptStoreException(tail.path(), tail.end(), "the segment behind this one is missing");
+            throw new CorruptStoreException(tail.path(), tail.end(), "the segment after this one is missing");
         }
     }
 
     /**
-     * Looks at a log and changes nothing.
+     * Runs recovery as a dry run.
      *
-     * @param isCopy whether it is a checkpoint, to which nothing will be appended
-     * @throws CorruptStoreException if a start would refuse it
+     * @param isCopy whether the directory is a checkpoint, which needs no active segment
+     * @throws CorruptStoreException if recovery would reject the log
      */
     static Result inspect(FileSystem files, Path directory, long syncedPosition, boolean isCopy) throws IOException {
         List<String> names = files.list(directory);
@@ -168,21 +166,20 @@ final class Recovery {
             findings.add(Finding.cutAtStart(damage.file, damage.offset, damage.what));
         }
         for (SegmentName name : recovery.replaced) {
-            findings.add(Finding.cutAtStart(name.in(directory), 0, "a file that a packed one has taken the place of"));
+            findings.add(Finding.cutAtStart(name.in(directory), 0, "obsolete segment, replaced by a merged one"));
         }
         for (String name : names) {
             if (name.endsWith(SegmentName.TEMPORARY_SUFFIX)) {
-                findings.add(Finding.cutAtStart(directory.resolve(name), 0, "a file that was never completed"));
+                findings.add(Finding.cutAtStart(directory.resolve(name), 0, "incomplete temporary file"));
             }
         }
         return new Result(result.segments, result.last, result.nextFileId, List.copyOf(findings));
     }
 
     /**
-     * The first bad place.
+     * The first invalid position in the log.
      *
-     * @param position where it is in the log
-     * @param segment the segment whose end it is to become; null if the whole file is useless
+     * @param segment the segment to truncate, or null if the whole file is invalid
      */
     private record Damage(long position, @Nullable Segment segment, Path file, long offset, String what) {}
 
@@ -218,7 +215,7 @@ final class Recovery {
         }
     }
 
-    /** The segments of a directory in the order of the log, those that have been replaced too. */
+    /** Returns the segment names in log order, including superseded ones. */
     static List<SegmentName> names(FileSystem files, Path directory) throws IOException {
         List<SegmentName> names = new ArrayList<>();
         for (String name : files.list(directory)) {
@@ -239,8 +236,8 @@ final class Recovery {
         Segment segment = scan.segment();
         if (damage != null || segment == null) {
             scan.discard();
-            // The first header was durable before the directory counted as a store, and a packed file before it got its
-            // name: no crash takes them.
+            // A crash cannot explain this: the first header is synced before the store exists, and a merged file before
+            // it is renamed.
             if (segments.isEmpty() || scan.name().packed()) {
                 throw new CorruptStoreException(scan.path(), 0, damage == null ? "no header" : damage.what);
             }
@@ -287,7 +284,7 @@ final class Recovery {
             return null;
         }
         if (before.header().isPacked()) {
-            // It is complete, so what is missing came behind it.
+            // A merged segment is known to be complete, so the gap comes after it.
             return new Damage(position, null, path, 0, "the segments before this one are missing");
         }
         return damage(before, before.end(), "the end of the segment is missing");
@@ -311,7 +308,7 @@ final class Recovery {
             return;
         }
         LOG.warn(
-                "{}, offset {}: {}; it had not been synced, so a crash may have lost it: cutting the log there",
+                "{}, offset {}: {}; truncating the log at this torn write, which was never synced",
                 damage.file,
                 damage.offset,
                 damage.what);
@@ -319,8 +316,8 @@ final class Recovery {
     }
 
     /**
-     * Whether a merge has dropped records because of a compaction that is not in the frames loaded so far. That
-     * compaction was synced before the merge, and replaying the consensus log without those records would diverge.
+     * Returns whether a merge has dropped records because of a compaction that is not in the frames loaded so far. That
+     * compaction was synced before the merge, and replaying the Raft log without those records would diverge.
      */
     private boolean isMergeAheadOfLog() {
         return segments.stream()
@@ -338,13 +335,13 @@ final class Recovery {
             }
             searchFrames(memory, storeId, name.fileId());
             if (name.packed()) {
-                // Only what is durable is packed, and all before it was durable too.
+                // Only durable segments are merged, so everything before this one was durable too.
                 syncedPosition = Math.max(syncedPosition, Place.position(name.firstSequence(), 1));
             }
         }
     }
 
-    /** Looks at every offset for the header of a frame that was written there. */
+    /** Tries every offset for a valid frame header and collects the synced positions. */
     private void searchFrames(MemorySegment memory, long storeId, int fileId) {
         for (long offset = SegmentHeader.BYTES; offset <= memory.byteSize() - FrameFormat.HEADER_BYTES; offset++) {
             FrameFormat.Header frame =
@@ -357,7 +354,7 @@ final class Recovery {
 
     private void cut(Damage damage, List<SegmentName> suspects) throws IOException {
         for (SegmentName name : suspects.reversed()) {
-            // From the back, so that a crash in between leaves a log without holes.
+            // Newest first, so that a crash in between leaves no gap.
             if (segments.stream()
                     .noneMatch(segment -> SegmentName.of(segment.header()).equals(name))) {
                 files.delete(name.in(directory));

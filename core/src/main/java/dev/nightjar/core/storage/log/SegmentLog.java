@@ -28,19 +28,18 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A {@link RecordStore} in append-only segment files. The apply thread appends; any thread reads; the executor handed
- * in syncs what has been appended.
+ * A {@link RecordStore} in append-only segment files. The apply thread appends, any thread may read, and a background
+ * executor syncs.
  *
- * <p>The newest segment is <i>active</i>: frames are written at its end, into room that has been made a little ahead of
- * them. When a frame is begun and the active segment has reached the target, the log <i>rolls</i>: a new segment
- * becomes active and the old one is sealed (cut to its length, synced, closed) in the background. So a frame never
- * spans two segments, and one that is larger than the target still has its place.
+ * <p>Frames are appended to the newest, <i>active</i> segment. If it has reached the target size when a frame begins,
+ * the log <i>rolls</i>: a new segment becomes active, and the old one is sealed (trimmed, synced and closed) in the
+ * background. A frame therefore never spans segments, and may exceed the target size.
  *
- * <p>Whatever was not synced may be lost by a crash of the machine; {@link Recovery} says how it is told from damage.
+ * <p>Power loss can drop unsynced frames; see {@link Recovery}.
  */
 public final class SegmentLog implements RecordStore {
 
-    /** Large enough that files stay few, small enough that a dead one is soon found. */
+    /** Large enough to keep the file count low, small enough for garbage to be reclaimed soon. */
     public static final long SEGMENT_BYTES = 64L << 20;
 
     private final Options options;
@@ -49,11 +48,11 @@ public final class SegmentLog implements RecordStore {
     private final SegmentSet segments;
     private final LogSync syncs;
     private volatile Tail tail;
-    /** Where the newest complete rewriting of the rows began, 0 if there was none; rows before it are void. */
+    /** Start address of the last complete rewrite of the rows, or 0. Earlier rows are obsolete. */
     private final AtomicLong resetPlace = new AtomicLong();
 
     /**
-     * Where the newest rewriting began. If its file is packed before it is complete, the place is gone: then rows stay
+     * Start address of the latest rewrite. If its segment is merged before the rewrite completes, the old rows stay
      * until the next one.
      */
     private long rowsBegunPlace;
@@ -65,20 +64,21 @@ public final class SegmentLog implements RecordStore {
     private @Nullable ScrubPass scrub;
     private final Packing packing;
     private final Images images;
-    /** What the log was opened with; null later, or if there was none. */
+    /** The index snapshot found at startup, until it is replayed or rejected. */
     private @Nullable ImageReader image;
 
     private boolean appended;
 
-    /** Whether another log of the same directory counts, and not this one. Apply thread. */
+    /** Whether this log came from {@link #openLater} and is not yet current. Confined to the apply thread. */
     private boolean isBeside;
 
     /**
-     * @param files the file system
+     * Settings of a log.
+     *
      * @param directory the store's directory
-     * @param segmentBytes size at which a segment is sealed; {@link #SEGMENT_BYTES} but in tests
-     * @param freshStoreId random number that names the log if it has to be created
-     * @param background runs the fsyncs, and reads files at the start beside the caller
+     * @param segmentBytes target segment size, normally {@link #SEGMENT_BYTES}
+     * @param freshStoreId random ID to use if the log has to be created
+     * @param background runs fsyncs, unmapping and parallel recovery scans
      */
     public record Options(
             FileSystem files, Path directory, long segmentBytes, long freshStoreId, Executor background) {}
@@ -112,10 +112,10 @@ public final class SegmentLog implements RecordStore {
     }
 
     /**
-     * Opens the log of a directory and locks it; an empty or missing directory becomes a fresh log.
+     * Locks a directory and opens its log, creating one if the directory is empty or missing.
      *
-     * @throws CorruptStoreException if a file holds something else than what was written
-     * @throws IOException also if another process has the directory, or a newer version has written it
+     * @throws CorruptStoreException if a file is corrupt
+     * @throws IOException if another process holds the lock, or the files have a newer format
      */
     public static SegmentLog open(Options options) throws IOException {
         StoreDirectory directory = StoreDirectory.open(options.files, options.directory);
@@ -138,7 +138,6 @@ public final class SegmentLog implements RecordStore {
         }
     }
 
-    /** Opens the log of a data directory. */
     private static SegmentLog open(
             Options options, StoreDirectory directory, Path data, CompletableFuture<CorruptStoreException> corruption)
             throws IOException {
@@ -166,10 +165,7 @@ public final class SegmentLog implements RecordStore {
         }
     }
 
-    /**
-     * Replaces the log of a directory (not open now) by that of a checkpoint, after checking every byte of the
-     * checkpoint. The files are shared by hard links. A crash leaves either the old or the new log.
-     */
+    /** Verifies a checkpoint and atomically replaces a closed log with hard links to its files. */
     public static void restore(Options options, Path checkpoint) throws IOException {
         try (StoreDirectory directory = StoreDirectory.open(options.files, options.directory)) {
             directory.switchTo(Checkpoint.unpack(options.files, checkpoint, directory));
@@ -254,7 +250,7 @@ public final class SegmentLog implements RecordStore {
         return packing.step(owner);
     }
 
-    /** Gives a complete packed file its name and lets it take the place of the segments that it was made of. */
+    /** Renames a complete merged segment and publishes it in place of its sources. */
     private void install(Segment packed, List<Segment> run) throws IOException {
         syncs.lock.lock();
         try {
@@ -307,14 +303,14 @@ public final class SegmentLog implements RecordStore {
             checkpoint = Checkpoint.link(options.files, table(), images, target);
         }
         return () -> {
-            // Seals the linked segments. The active one has to be durable too: else a crash would make one of them
+            // Seals the linked segments. The active one must be durable too, or a crash would make a linked segment
             // active again.
             sync();
             checkpoint.complete(options.files, target);
         };
     }
 
-    // ---- before the first begin
+    // ---- startup, before the first frame
 
     @Override
     public @Nullable ImageReader image() {
@@ -357,11 +353,11 @@ public final class SegmentLog implements RecordStore {
         syncs.requireRunning();
         Tail before = tail;
         if (written.base() != before.place()) {
-            throw new IllegalStateException("the frame was begun elsewhere");
+            throw new IllegalStateException("the frame does not start at the end of the log");
         }
         ByteBuffer sealed =
                 written.seal(info, syncs.position(), before.segment().header().storeId());
-        // Nothing counts before all is written, so it may be tried again from the start.
+        // A failed append publishes nothing, so it can be retried from the start.
         withRoom("write", () -> before.segment().append(sealed.duplicate(), info, written.rowBytes()));
         appended = true;
         tail = Tail.of(before.segment(), info);
@@ -369,14 +365,15 @@ public final class SegmentLog implements RecordStore {
             rowsBegunPlace = written.rowsBegunPlace();
         }
         if (written.resetsRows()) {
-            resetPlace.set(rowsBegunPlace); // after the tail, so that whoever sees it syncs what it rests on
+            resetPlace.set(
+                    rowsBegunPlace); // after the tail, so that a merge that sees it also syncs the rewritten rows
         }
         int bytes = sealed.remaining();
         written.release();
         syncs.appended(bytes);
     }
 
-    /** Runs a step that the disk must have room for. */
+    /** Runs a step, retrying while disk space can be reclaimed. Any other failure fails the log. */
     private void withRoom(String what, Step step) {
         while (true) {
             try {
@@ -390,7 +387,7 @@ public final class SegmentLog implements RecordStore {
         }
     }
 
-    /** A step of the apply thread that leaves nothing behind if it fails. */
+    /** An operation that can be retried after a failure. */
     private interface Step {
         void run() throws IOException;
     }
@@ -400,7 +397,6 @@ public final class SegmentLog implements RecordStore {
         syncs.syncSoon();
     }
 
-    /** Makes a new segment active. */
     private void roll() throws IOException {
         Tail full = tail;
         SegmentHeader header =
@@ -449,13 +445,12 @@ public final class SegmentLog implements RecordStore {
             syncs.end();
             segments.closeFiles();
         } catch (IOException e) {
-            throw syncs.failed("the change to a snapshot", e);
+            throw syncs.failed("snapshot install", e);
         } finally {
             syncs.lock.unlock();
         }
     }
 
-    /** Syncs, says so in a last frame, and lets go of the files. */
     @Override
     public void close() throws IOException {
         if (isBeside) {
@@ -489,7 +484,7 @@ public final class SegmentLog implements RecordStore {
     private void closeCleanly() throws IOException {
         if (appended) {
             syncs.upTo(tail);
-            // Without this frame nothing would say that the ones before it were durable.
+            // This empty frame records that the earlier ones are durable.
             append(begin(), tail.info());
         }
         syncs.upTo(tail);

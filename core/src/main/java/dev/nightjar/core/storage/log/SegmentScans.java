@@ -30,8 +30,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The scans of a log's files, handed out in the order of the log. Belongs to the thread that opens the log; helpers
- * scan files ahead of it where the file system has use for that. What they do is over when this is closed.
+ * Scans the segment files for {@link Recovery} and returns the results in log order. Background threads scan ahead if
+ * the file system benefits from it. Confined to the thread that opens the log.
  */
 final class SegmentScans implements AutoCloseable {
 
@@ -42,15 +42,12 @@ final class SegmentScans implements AutoCloseable {
     private final List<CompletableFuture<SegmentScan>> scans = new ArrayList<>();
     private final FileWindow callerWindow = new FileWindow();
 
-    /** Number of the first file that nobody has begun. */
+    /** Index of the first file that no thread has claimed. */
     private final AtomicInteger begun = new AtomicInteger();
 
     private int next;
 
-    /**
-     * @param image as in {@link SegmentScan#of}
-     * @param helpers runs scans ahead; it may do so late, or at once on the caller's thread
-     */
+    /** @param helpers runs scans ahead of the caller; may run them late, or on the calling thread */
     SegmentScans(
             FileSystem files, Path directory, List<SegmentName> names, @Nullable ImageHead image, Executor helpers) {
         this.files = files;
@@ -66,7 +63,7 @@ final class SegmentScans implements AutoCloseable {
         }
     }
 
-    /** Scans the first file that nobody has begun; false if there is none. */
+    /** Claims and scans the next file. Returns false if none is left. */
     private boolean scanAhead(FileWindow through) {
         int number = begun.getAndIncrement();
         if (number >= names.size()) {
@@ -82,13 +79,10 @@ final class SegmentScans implements AutoCloseable {
     }
 
     /**
-     * Reads a file.
+     * Scans a file. Frames covered by the index snapshot were validated earlier and are only checksummed; for the
+     * sealed segments that it lists, only header and length are checked.
      *
-     * @param window through which
-     * @param image the head of the log's image, null if there is none: whoever made it had read or written all records
-     *     before its position, so that of the frames there only the checksums are looked at, and of the sealed
-     *     segments that it lists only header and length are
-     * @throws CorruptStoreException if it can never have been written like this
+     * @throws CorruptStoreException if the frames are out of order
      */
     private SegmentScan scan(SegmentName name, FileWindow window) throws IOException {
         Path path = name.in(directory);
@@ -128,7 +122,7 @@ final class SegmentScans implements AutoCloseable {
         return new SegmentScan(name, path, null, FrameInfo.FRESH, 0, new Flaw(0, what));
     }
 
-    /** Checks frame by frame; what is behind the last one has to be zeros. */
+    /** Validates each frame. Only zeros may follow the last one. */
     private SegmentScan walk(Segment segment, SegmentName name, FileWindow window) throws IOException {
         SegmentHeader header = segment.header();
         FrameInfo last = header.before();
@@ -171,7 +165,7 @@ final class SegmentScans implements AutoCloseable {
         return true;
     }
 
-    /** The scan of the next file; the caller owns its segment. */
+    /** Returns the scan of the next file. The caller owns its segment. */
     SegmentScan next() throws IOException {
         CompletableFuture<SegmentScan> wanted = scans.get(next);
         while (!wanted.isDone() && scanAhead(callerWindow)) {}
@@ -184,16 +178,15 @@ final class SegmentScans implements AutoCloseable {
                 case null, default -> throw new IllegalStateException("a segment could not be scanned", e);
             }
         }
-        scans.set(next++, CompletableFuture.failedFuture(new IllegalStateException("handed out")));
+        scans.set(next++, CompletableFuture.failedFuture(new IllegalStateException("already returned")));
         return scan;
     }
 
-    /** Passes over the next file. */
     void skip() {
         next++;
     }
 
-    /** Waits for what is being scanned, and closes the files that were not handed out. */
+    /** Waits for running scans and closes the segments that {@link #next} has not returned. */
     @Override
     public void close() throws IOException {
         int end = Math.min(begun.getAndSet(names.size()), names.size());
@@ -205,18 +198,16 @@ final class SegmentScans implements AutoCloseable {
         }
     }
 
-    /** A place that is not what was written. */
+    /** An invalid header or frame. */
     record Flaw(long offset, String what) {}
 
     /**
-     * What the file of a segment says by itself, every byte checked unless the image lists it as sealed; how it fits
-     * its neighbours is for {@link Recovery}. Immutable, but the segment's state is that of a segment nobody appends to
-     * yet.
+     * The result of scanning one segment file in isolation. {@link Recovery} checks it against its neighbors.
      *
-     * @param segment with all whole frames, its file open; null if the file has no header or that of another
-     * @param last what the newest whole frame says
-     * @param syncedPosition up to where, as headers tell, the log was durable when they were written
-     * @param flaw the first bad place, null if there is none
+     * @param segment the valid frames, with the file open; null if the header is invalid
+     * @param last the state after the last valid frame
+     * @param syncedPosition the highest synced position recorded in the file
+     * @param flaw the first invalid offset, if any
      */
     record SegmentScan(
             SegmentName name,
@@ -226,7 +217,6 @@ final class SegmentScans implements AutoCloseable {
             long syncedPosition,
             @Nullable Flaw flaw) {
 
-        /** The segment is not wanted. */
         void discard() throws IOException {
             if (segment != null) {
                 segment.closeFile();
@@ -235,15 +225,14 @@ final class SegmentScans implements AutoCloseable {
     }
 
     /**
-     * Reads one file after the other from front to back through a piece of memory that the processor's cache holds;
-     * more only for what is longer. Used by one thread at a time. Like {@link FileImage} it asks nothing of the disk
-     * for what was never written.
+     * A reusable sliding window for sequential reads, sized for the CPU cache unless a frame needs more. Unlike a
+     * mapping, it is safe for files with holes. Not thread-safe.
      */
     private static final class FileWindow {
 
         private static final int BYTES = 1 << 20;
 
-        /** From {@link #start} on; of the file are the first {@link #length} bytes. */
+        /** The first {@link #length} bytes mirror the file from {@link #start} on. */
         private ByteBuffer memory = ByteBuffer.allocate(0);
 
         private @Nullable FileHandle file;
@@ -252,7 +241,6 @@ final class SegmentScans implements AutoCloseable {
         private long start;
         private int length;
 
-        /** From now on reads this file. */
         void open(FileHandle newFile, Path newPath) throws IOException {
             file = newFile;
             path = newPath;
@@ -261,19 +249,18 @@ final class SegmentScans implements AutoCloseable {
             length = 0;
         }
 
-        /** Bytes of the file. */
         long size() {
             return size;
         }
 
         /**
-         * A buffer that has, from its position to its limit, what the file has from an offset on: at least so many
-         * bytes, unless the file ends before. Valid until the next call.
+         * Returns a buffer positioned at {@code offset} with at least {@code bytes} remaining, unless the file ends
+         * first. Valid until the next call.
          */
         ByteBuffer at(long offset, long bytes) throws IOException {
             long wanted = Math.min(bytes, size - offset);
             if (offset < start || offset + wanted > start + length) {
-                // Of many files only the header is wanted.
+                // Do not read ahead of the header, which is all that most files need.
                 long atOnce = offset == 0 ? wanted : Math.max(wanted, BYTES);
                 fill(offset, Math.toIntExact(Math.min(atOnce, size - offset)));
             }

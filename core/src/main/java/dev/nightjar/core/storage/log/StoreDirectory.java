@@ -20,16 +20,15 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The directory of a store, locked for one process. One thread.
+ * The locked directory of a store. Not thread-safe.
  *
  * <pre>
- *   LOCK            held while the store is open
- *   format          says which format this is and which data directory counts
- *   data-00000001/  the segments
+ *   LOCK            locked while the store is open
+ *   format          the format version and the name of the current data directory
+ *   data-00000001/  the segments and the index snapshot
  * </pre>
  *
- * A snapshot is installed by building a second data directory and then replacing {@code format}: a crash leaves one or
- * the other.
+ * <p>A Raft snapshot is installed atomically by building a second data directory and then replacing {@code format}.
  */
 final class StoreDirectory implements AutoCloseable {
 
@@ -49,7 +48,7 @@ final class StoreDirectory implements AutoCloseable {
         this.lock = lock;
     }
 
-    /** Locks the directory, creating it if need be, and removes what an interrupted change left behind. */
+    /** Creates the directory if needed, locks it, and deletes stale data directories. */
     static StoreDirectory open(FileSystem files, Path root) throws IOException {
         files.createDirectories(root);
         StoreDirectory directory = new StoreDirectory(files, root, files.lock(root.resolve("LOCK")));
@@ -72,7 +71,7 @@ final class StoreDirectory implements AutoCloseable {
         }
     }
 
-    /** The directory of the segments that the format file names, null if there is no such file. */
+    /** Returns the current data directory, or null if there is no format file. */
     private static @Nullable Path named(FileSystem files, Path root) throws IOException {
         Path format = root.resolve(FORMAT);
         if (!files.exists(format)) {
@@ -86,14 +85,18 @@ final class StoreDirectory implements AutoCloseable {
     }
 
     /**
-     * What an open would find; changes nothing and takes no lock.
+     * What {@link #open} would find.
      *
-     * @param data the directory of the segments, null if the store was never completely created
-     * @param findings what an open would remove
+     * @param data the current data directory, or null if the store was never completely created
+     * @param findings the directories that would be deleted
      */
     record Look(@Nullable Path data, List<Finding> findings) {}
 
-    /** @throws CorruptStoreException if an open would refuse the directory */
+    /**
+     * Inspects a directory without locking or changing it.
+     *
+     * @throws CorruptStoreException if {@link #open} would reject it
+     */
     static Look look(FileSystem files, Path root) throws IOException {
         Path data = named(files, root);
         List<Finding> findings = new ArrayList<>();
@@ -104,7 +107,7 @@ final class StoreDirectory implements AutoCloseable {
                     requireNoData(files, root, path);
                 }
                 findings.add(
-                        Finding.cutAtStart(path, 0, "a directory that does not count, left by an interrupted change"));
+                        Finding.cutAtStart(path, 0, "stale data directory, left by an interrupted snapshot install"));
             }
         }
         return new Look(data, findings);
@@ -117,7 +120,7 @@ final class StoreDirectory implements AutoCloseable {
         }
     }
 
-    /** Removes a data directory that does not count. */
+    /** Deletes a data directory that is not current. */
     void removeLeftOver(Path directory) throws IOException {
         if (data == null) {
             requireNoData(files, root, directory);
@@ -128,7 +131,7 @@ final class StoreDirectory implements AutoCloseable {
         files.delete(directory);
     }
 
-    /** A store that was never completely created has at most one segment, without a frame. */
+    /** An interrupted creation leaves at most one segment, without frames. */
     private static boolean holdsData(FileSystem files, Path directory, List<String> names) throws IOException {
         if (names.size() > 1) {
             return true;
@@ -143,13 +146,13 @@ final class StoreDirectory implements AutoCloseable {
         return false;
     }
 
-    /** The directory of the segments, null if the store has not been created yet. */
+    /** Returns the current data directory, or null if the store has not been created yet. */
     @Nullable
     Path data() {
         return data;
     }
 
-    /** Creates an empty data directory that does not count yet. */
+    /** Creates an empty data directory, which is not current until {@link #switchTo}. */
     Path createNext() throws IOException {
         int number = 1;
         for (String name : files.list(root)) {
@@ -163,7 +166,7 @@ final class StoreDirectory implements AutoCloseable {
         return next;
     }
 
-    /** Makes {@code next}, whose files are durable, the data directory that counts and removes the one before. */
+    /** Makes {@code next} the current data directory and deletes the previous one. Its files must be durable. */
     void switchTo(Path next) throws IOException {
         Path before = data;
         files.syncDirectory(next);

@@ -21,10 +21,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The log of a store that no server has open: to be read, never changed. One thread.
- *
- * <p>What a start would cut off is left out; nothing else is repaired, so a log that a start would refuse is refused
- * here too.
+ * A read-only view of a closed store's log, for offline tools. It omits a torn tail and rejects what recovery would
+ * reject. Not thread-safe.
  */
 public final class StoredLog implements AutoCloseable {
 
@@ -45,11 +43,11 @@ public final class StoredLog implements AutoCloseable {
     }
 
     /**
-     * Reads every byte of a log.
+     * Opens a log and verifies every byte of it.
      *
-     * @param root the store's directory, which nobody may have open
-     * @return null if the directory holds no store yet
-     * @throws CorruptStoreException if a start would refuse it
+     * @param root the directory of a store that is not open
+     * @return null if the directory holds no store
+     * @throws CorruptStoreException if recovery would reject the log
      */
     public static @Nullable StoredLog open(FileSystem files, Path root) throws IOException {
         FileSystem looking = new ReadOnlyFileSystem(files);
@@ -57,7 +55,6 @@ public final class StoredLog implements AutoCloseable {
         return look.data() == null ? null : inData(looking, look.data());
     }
 
-    /** As {@link #open}, of a directory of segments. */
     static StoredLog inData(FileSystem files, Path data) throws IOException {
         Recovery.Result inspection = Recovery.inspect(files, data, syncedPosition(files, data), false);
         for (Segment segment : inspection.segments()) {
@@ -66,12 +63,11 @@ public final class StoredLog implements AutoCloseable {
         return new StoredLog(files, data, inspection);
     }
 
-    /** How far the log was durable according to the files next to its segments. */
+    /** Returns how far the log was durable according to the index snapshot and the corruption marker. */
     static long syncedPosition(FileSystem files, Path data) throws IOException {
         return Math.max(syncedByImage(files, data), Recovery.markerSyncedPosition(files, data));
     }
 
-    /** How far the log was durable, as its image says; 0 if there is none that could say it. */
     private static long syncedByImage(FileSystem files, Path data) throws IOException {
         if (!files.exists(data.resolve(Images.NAME))) {
             return 0;
@@ -79,17 +75,17 @@ public final class StoredLog implements AutoCloseable {
         try (ImageReader image = ImageReader.open(files, data.resolve(Images.NAME))) {
             return image.end().syncedPosition();
         } catch (CorruptStoreException e) {
-            // A start goes on without it.
+            // Recovery ignores a corrupt snapshot.
             return 0;
         }
     }
 
-    /** What a start would cut off or remove. */
+    /** Returns what recovery would truncate or delete. */
     public List<Finding> findings() {
         return findings;
     }
 
-    /** What the newest frame says. */
+    /** Returns the state after the last frame. */
     public FrameInfo last() {
         return last;
     }
@@ -98,21 +94,20 @@ public final class StoredLog implements AutoCloseable {
         return table.count();
     }
 
-    /** Bytes of all segments, without the room ahead of the frames. */
+    /** Returns the size of all segments, excluding preallocated space. */
     public long sizeBytes() {
         return table.sizeBytes();
     }
 
-    /** Where the image of the index is, or would be. */
+    /** Returns the path of the index snapshot, which may not exist. */
     public Path imagePath() {
         return data.resolve(Images.NAME);
     }
 
     /**
-     * Opens the image; the caller closes it.
+     * Opens the index snapshot, which the caller closes. Returns null if there is none.
      *
-     * @return null if there is none
-     * @throws CorruptStoreException if head or end are damaged, or it is not of this log
+     * @throws CorruptStoreException if its header or footer is invalid, or it belongs to another log
      */
     public @Nullable ImageReader image() throws IOException {
         if (!files.exists(imagePath())) {
@@ -123,12 +118,11 @@ public final class StoredLog implements AutoCloseable {
             return image;
         }
         image.close();
-        throw new CorruptStoreException(imagePath(), 0, "the index image is not of this log");
+        throw new CorruptStoreException(imagePath(), 0, "the index snapshot belongs to another log");
     }
 
     /**
-     * Shows every record, or, to who has the content of an image, what is not in it. May be called again: the counts
-     * begin anew.
+     * Replays the records that the snapshot does not cover, or all if it is null. Each call resets the usage counters.
      */
     public void replay(@Nullable ImageReader image, RecordStore.Replay visitor) {
         for (int i = 0; i < table.count(); i++) {
@@ -137,12 +131,12 @@ public final class StoredLog implements AutoCloseable {
         new LogReplay(table, image == null ? null : image.head(), visitor, new AtomicLong()).run();
     }
 
-    /** Notes, after a replay, that nobody can reach a change. */
+    /** Counts an unreachable change as garbage. Call after {@link #replay}. */
     public void release(long place) {
         table.release(place);
     }
 
-    /** Bytes of the changes that have not been released. */
+    /** Returns the size of the changes that have not been released. */
     public long changeBytesInUse() {
         return table.changeBytesInUse();
     }

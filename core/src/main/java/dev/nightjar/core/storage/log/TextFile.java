@@ -18,7 +18,7 @@ import java.util.Map;
 import java.util.zip.CRC32C;
 
 /**
- * A small file of named values that a human can read, replaced as a whole; stateless.
+ * Reads and atomically replaces small, human-readable, checksummed files of named values.
  *
  * <pre>
  *   nightjar store
@@ -30,14 +30,13 @@ import java.util.zip.CRC32C;
 final class TextFile {
 
     private static final int FORMAT_VERSION = 1;
-    /** Nothing that is written is near it; anything larger is not ours. */
+    /** Far larger than any valid file. */
     private static final int MAX_BYTES = 4096;
 
     private static final String CRC = "crc32c ";
 
     private TextFile() {}
 
-    /** Writes the file durably under a temporary name and puts it in place in one step. */
     static void write(FileSystem files, Path path, String kind, Map<String, String> values) throws IOException {
         StringBuilder text = new StringBuilder();
         text.append("nightjar ").append(kind).append('\n');
@@ -56,7 +55,6 @@ final class TextFile {
         files.syncDirectory(path.resolveSibling(""));
     }
 
-    /** Reads the values of a file that {@link #write} wrote. */
     static Map<String, String> read(FileSystem files, Path path, String kind) throws IOException {
         String text = text(files, path);
         if (!text.startsWith("nightjar " + kind + "\nformat ")) {

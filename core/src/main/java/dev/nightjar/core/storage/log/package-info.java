@@ -2,6 +2,11 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** TODO describe dev.nightjar.core.storage.log */
+/**
+ * The storage engine: an append-only log of segments, with fsync, crash recovery, segment merges, checkpoints and
+ * offline verification.
+ *
+ * <p>Start with {@link dev.nightjar.core.storage.log.SegmentLog}.
+ */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.core.storage.log;

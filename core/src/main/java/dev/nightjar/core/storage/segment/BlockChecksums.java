@@ -33,7 +33,7 @@ final class BlockChecksums {
         return Math.min(limit, Math.ceilDiv(end, BLOCK_BYTES) * BLOCK_BYTES);
     }
 
-    /** Whether all blocks that overlap the range match the cache; {@code limit} is the end of the segment. */
+    /** Returns whether all blocks that overlap the range match the cache; {@code limit} is the end of the segment. */
     boolean matches(MemorySegment memory, long from, long to, long limit) {
         int[] cached = checksums;
         for (long at = blockStart(from); at < to; at = blockEnd(at + 1, limit)) {

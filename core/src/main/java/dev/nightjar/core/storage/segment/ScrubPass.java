@@ -15,9 +15,9 @@ import java.nio.ByteOrder;
 import java.util.zip.CRC32C;
 
 /**
- * One pass that verifies every byte of a log's segments in bounded steps. Maintenance thread.
+ * One pass that verifies every byte of a log's segments in bounded steps. Confined to the maintenance thread.
  *
- * <p>It reads the files rather than their maps, so cold data does not become part of the process's resident set.
+ * <p>It reads the files rather than their mappings, so cold data does not become part of the process's resident set.
  */
 public final class ScrubPass {
     private static final int STEP_BYTES = 256 << 10;
@@ -49,7 +49,7 @@ public final class ScrubPass {
     }
 
     /**
-     * Verifies the next chunk. Segments that have been merged meanwhile are skipped, as the merge verified them.
+     * Verifies the next chunk. Segments merged since the pass started are skipped, as the merge verified them.
      *
      * @return the number of bytes verified, 0 if the pass is complete
      */

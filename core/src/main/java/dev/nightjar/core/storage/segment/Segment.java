@@ -29,29 +29,31 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One segment file and its read-only map. The apply thread appends to the newest; any thread reads below
- * {@link #end}; {@code SegmentLog} syncs and seals under its sync lock.
+ * A segment file and its read-only mapping. The apply thread appends to the newest segment, and any thread may read
+ * below {@link #end}. Syncing and sealing happen under the log's sync lock.
  *
- * <p>Records are valid only while their reader holds a {@link SegmentTable} that contains the segment. Nobody
- * touches mapped bytes at or beyond {@link #end}: the file may be cut there, or the disk have no room for them.
+ * <p>Records are valid only while their reader holds a {@link SegmentTable} that contains the segment. Mapped bytes at
+ * or beyond {@link #end} must not be accessed: the file may be truncated there, or have holes.
  */
 public final class Segment implements StoredRecord.Verifier {
 
     /**
-     * Room that is made at once ahead of the frames: a millisecond of zeros, and few enough maps for a segment. The
-     * bytes are written, not only promised by the file's length: see {@link FileHandle#map}.
+     * The preallocation step: about a millisecond of writing, and few mappings per segment. Zeros are written because
+     * holes are unsafe to map; see {@link FileHandle#map}.
      */
     public static final int ROOM_BYTES = 4 << 20;
 
-    /** On a disk that is full, less room than that fails the append: a map of the file has to last for many frames. */
+    /**
+     * An append fails if a full disk allows less preallocation than this, because a mapping must last for many frames.
+     */
     static final int LEAST_ROOM_BYTES = 256 << 10;
 
-    /** Many frames, and read in no time. */
+    /** Covers many frames, but is quick to read. */
     private static final int CHECKSUM_BYTES = 64 << 10;
 
     private static final int ZEROS_BYTES = 64 << 10;
 
-    /** Change only when a file under construction is finished, before others know the segment. */
+    /** The header and path change only in {@link #finish}, before the segment is published. */
     private SegmentHeader header;
 
     private Path path;
@@ -65,10 +67,10 @@ public final class Segment implements StoredRecord.Verifier {
 
     private volatile long end = SegmentHeader.BYTES;
     private volatile long lastRevision;
-    /** Size of the file up to which room is made ahead of the frames; written by the one that appends. */
+    /** The file size up to which space is preallocated. Confined to the appending thread. */
     private long targetBytes;
 
-    /** Bytes known to be durable; guarded by the log's sync lock once others know the segment. */
+    /** Guarded by the log's sync lock once the segment is published. */
     private long syncedBytes;
 
     private final BlockChecksums blocks = new BlockChecksums();
@@ -81,7 +83,10 @@ public final class Segment implements StoredRecord.Verifier {
         this.lastRevision = header.before().revision();
     }
 
-    /** Creates a file with nothing but its header, neither synced nor mapped. */
+    /**
+     * Creates a file with only a header, neither synced nor mapped. A merged segment gets a temporary name until
+     * {@link #finish}.
+     */
     public static Segment create(FileSystem files, Path directory, SegmentHeader header) throws IOException {
         Path path = directory.resolve(SegmentName.of(header) + (header.isPacked() ? SegmentName.TEMPORARY_SUFFIX : ""));
         FileHandle file = files.open(path, OpenMode.CREATE_NEW);
@@ -115,7 +120,7 @@ public final class Segment implements StoredRecord.Verifier {
         return usage;
     }
 
-    /** Offset behind the last frame. */
+    /** Returns the offset after the last frame. */
     public long end() {
         return end;
     }
@@ -124,12 +129,11 @@ public final class Segment implements StoredRecord.Verifier {
         return Place.of(header.fileId(), end);
     }
 
-    /** How far the log has come with the end of this segment. */
+    /** Returns the log position of {@link #end}. */
     public long endPosition() {
         return Place.position(header.lastSequence(), end);
     }
 
-    /** Whether nothing can be appended any more. */
     public boolean isSealed() {
         return file == null;
     }
@@ -143,9 +147,9 @@ public final class Segment implements StoredRecord.Verifier {
         corruptionListener = listener;
     }
 
-    // ---- apply thread, or recovery before anybody else knows the segment
+    // ---- apply thread, or recovery before the segment is published
 
-    /** Writes a frame at the end and lets readers see it. */
+    /** Appends a frame and makes it visible to readers. */
     public void append(ByteBuffer frame, FrameInfo info, long frameRowBytes) throws IOException {
         FileHandle target = open();
         long start = end;
@@ -159,7 +163,7 @@ public final class Segment implements StoredRecord.Verifier {
         frameAdded(start, newEnd, info.revision());
     }
 
-    /** Notes a frame that is in the file. */
+    /** Accounts for a frame that is already in the file. */
     public void frameAdded(long start, long newEnd, long revision) {
         long before = lastRevision;
         usage.recordsAdded(newEnd - start - FrameFormat.HEADER_BYTES);
@@ -168,7 +172,7 @@ public final class Segment implements StoredRecord.Verifier {
         lastRevision = revision;
     }
 
-    /** What an image knows of the file, in place of reading it. */
+    /** Restores the scan result from an index snapshot instead of reading the file. */
     public void restore(SealedSegment known) {
         end = known.end();
         usage.recordsAdded(known.recordBytes());
@@ -176,9 +180,7 @@ public final class Segment implements StoredRecord.Verifier {
         table = known.frames();
     }
 
-    /**
-     * From now on makes room ahead of the frames until the file has its target size: appending seldom moves its end.
-     */
+    /** Enables preallocation up to a file size, so that appends rarely extend the file. */
     public void growTo(long bytes) {
         targetBytes = bytes;
     }
@@ -194,7 +196,7 @@ public final class Segment implements StoredRecord.Verifier {
                 written += zeros.limit();
             }
         } catch (IOException e) {
-            // The frames themselves are written. A map for each of them would be too many.
+            // The frame is written, so a partial preallocation is enough unless it would need a mapping per frame.
             if (written - from < LEAST_ROOM_BYTES) {
                 throw e;
             }
@@ -202,12 +204,12 @@ public final class Segment implements StoredRecord.Verifier {
         map(written);
     }
 
-    /** Maps what is in the file up to {@link #end}. */
+    /** Maps the file up to {@link #end}. */
     public void mapWritten() throws IOException {
         map(end);
     }
 
-    @SuppressWarnings("MustBeClosedChecker") // by close, or by the caller of remap
+    @SuppressWarnings("MustBeClosedChecker") // closed by close(), or by the caller of remap()
     private void map(long bytes) throws IOException {
         Arena arena = mapping;
         if (arena == null) {
@@ -222,7 +224,7 @@ public final class Segment implements StoredRecord.Verifier {
      *
      * @return the previous mappings, which the caller closes when their readers are done
      */
-    @SuppressWarnings("MustBeClosedChecker") // as in map
+    @SuppressWarnings("MustBeClosedChecker") // see map()
     Arena remap() throws IOException {
         Arena previous = mapping();
         Arena next = Arena.ofShared();
@@ -231,26 +233,25 @@ public final class Segment implements StoredRecord.Verifier {
         return previous;
     }
 
-    /** The arena of a mapped segment. */
     Arena mapping() {
         return Objects.requireNonNull(mapping);
     }
 
-    /** Cuts everything behind {@code offset} off, durably. Recovery only: nobody reads yet. */
+    /** Durably truncates the file. For recovery only, as there must be no readers. */
     public void cut(long offset) throws IOException {
         FileHandle target = open();
         target.setSize(offset);
         target.sync();
     }
 
-    /** Makes the frames of a file under construction durable if more than so many bytes of them are not. */
+    /** Syncs an unpublished segment if more than {@code bytes} are unsynced. */
     public void syncBeyond(long bytes) throws IOException {
         if (end - syncedBytes > bytes) {
             sync(end);
         }
     }
 
-    /** Completes a file under construction: its header, its length, its durability, its final name. */
+    /** Completes a merged segment: writes its final header, syncs and maps it, and renames it. */
     void finish(FileSystem files) throws IOException {
         SegmentHeader finalHeader = header.withLength(end);
         Path finalPath = path.resolveSibling(SegmentName.of(finalHeader).toString());
@@ -268,7 +269,7 @@ public final class Segment implements StoredRecord.Verifier {
 
     // ---- under the sync lock
 
-    /** Makes everything below {@code limit} durable. */
+    /** Makes the bytes below {@code limit} durable. */
     public void sync(long limit) throws IOException {
         if (syncedBytes < limit) {
             open().sync();
@@ -276,7 +277,7 @@ public final class Segment implements StoredRecord.Verifier {
         }
     }
 
-    /** Gives back what was preallocated, makes the whole segment durable and closes the file; the map stays. */
+    /** Trims preallocated space, syncs and closes the file. The mapping stays. */
     public void seal() throws IOException {
         FileHandle target = file;
         if (target == null) {
@@ -293,7 +294,7 @@ public final class Segment implements StoredRecord.Verifier {
         target.close();
     }
 
-    /** Unmaps the file and closes it as it is, regardless of readers. */
+    /** Unmaps and closes the file without syncing, regardless of readers. */
     void close() throws IOException {
         Arena arena = mapping;
         if (arena != null) {
@@ -314,7 +315,7 @@ public final class Segment implements StoredRecord.Verifier {
         }
     }
 
-    /** Closes all segments, also if that fails for one. */
+    /** Closes all segments, continuing after failures. */
     public static void closeAll(List<Segment> segments) throws IOException {
         IOException failure = null;
         for (Segment segment : segments) {
@@ -333,7 +334,7 @@ public final class Segment implements StoredRecord.Verifier {
         }
     }
 
-    /** Closes the file as it is; the mapping stays. */
+    /** Closes the file without syncing. The mapping stays. */
     public void closeFile() throws IOException {
         FileHandle target = file;
         file = null;
@@ -353,27 +354,27 @@ public final class Segment implements StoredRecord.Verifier {
     // ---- any thread
 
     /**
-     * Up to this revision the segment holds nothing that a later change has superseded: a tombstone at or below it has
-     * nothing to hide here.
+     * Returns the revision at or below which this segment holds no superseded changes, so that older tombstones shadow
+     * nothing in it.
      */
     public long cleanRevision() {
         return usage.isClean() ? Long.MAX_VALUE : header.cleanRevision();
     }
 
     /**
-     * Bytes that packing would keep.
+     * Returns the number of bytes that a merge would keep.
      *
-     * @param rowsAreVoid whether all rows of this segment have been written anew behind it
-     * @param cleanBefore lowest clean revision of the segments before it
+     * @param rowsAreVoid whether all rows have been rewritten after this segment
+     * @param cleanBefore the lowest clean revision of the preceding segments
      */
     public long neededBytes(boolean rowsAreVoid, long cleanBefore) {
         return usage.neededBytes(rowsAreVoid, cleanBefore >= lastRevision);
     }
 
     /**
-     * What the next start need not read again; null if the segment is not complete.
+     * Returns the scan result to store in an index snapshot, or null if the segment is not sealed.
      *
-     * @param last what its last frame says
+     * @param last the state after the last frame
      */
     public @Nullable SealedSegment sealed(FrameInfo last) {
         return isSealed() ? new SealedSegment(end, usage.recordBytes(), last, table) : null;
@@ -385,10 +386,9 @@ public final class Segment implements StoredRecord.Verifier {
         return new StoredRecord(memory, offset, this);
     }
 
-    /** Verifies a record, except for a large value. */
     @Override
     public void verifyRecord(long offset) {
-        long limit = end; // first: what is below it is in the map that is read after it
+        long limit = end; // read before memory, so that the mapping covers it
         if (offset < SegmentHeader.BYTES || offset + StoredRecord.HEADER_BYTES > limit) {
             throw new IllegalStateException("no record at offset " + offset + " of " + path);
         }
@@ -455,7 +455,7 @@ public final class Segment implements StoredRecord.Verifier {
         return new UncheckedIOException(finding.getMessage(), finding);
     }
 
-    /** A checksum of the last bytes before an offset, at or below {@link #end}: they never change. */
+    /** Returns a checksum of the immutable bytes just before an offset at or below {@link #end}. */
     public int checksumBefore(long offset) {
         long from = Math.max(0, offset - CHECKSUM_BYTES);
         CRC32C crc = new CRC32C();
@@ -463,12 +463,12 @@ public final class Segment implements StoredRecord.Verifier {
         return (int) crc.getValue();
     }
 
-    /** Offset of a frame before which every revision is below {@code revision}. */
+    /** Returns the offset of a frame that only lower revisions precede. */
     long seek(long revision) {
         return Math.max(SegmentHeader.BYTES, table.seek(revision));
     }
 
-    /** Shows every record from the frame at an offset on, in order. */
+    /** Visits every record from the frame at {@code from} on. */
     public void replay(long from, RecordStore.Replay visitor) {
         MemorySegment source = memory;
         for (long offset = from; offset < end; ) {

@@ -15,24 +15,24 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The start of a segment file.
+ * The header of a segment file. Numbers are little-endian.
  *
  * <pre>
  *   0  magic (8)            8  format version (4)     12  CRC32C of all other bytes (4)
  *  16  store id (8)        24  file id (4)            28  first sequence (4)     32  last sequence (4)
- *  36  length (4)          40  length of the segment before (8)
+ *  36  length (4)          40  length of the previous segment (8)
  *  48  synced position (8)                            56  clean revision (8)
  *  64  applied index, term, revision, compacted revision before the first frame (4 × 8)
  * </pre>
  *
- * @param storeId random name of the log
- * @param fileId name of the file within the log, never used again
- * @param firstSequence position of the segment in the log, from 1
- * @param lastSequence the same, but for a packed file that has taken over several segments
- * @param length length of a packed file, 0 of one that grows
- * @param previousLength end of the segment before, as far as that is not packed; 0 for the first
+ * @param storeId random ID of the log
+ * @param fileId ID of the file within the log; never reused
+ * @param firstSequence number of the segment in log order, from 1
+ * @param lastSequence for a merged segment, the number of its last source; otherwise {@code firstSequence}
+ * @param length file size of a merged segment; otherwise 0
+ * @param previousLength size of the previous segment before any merge; 0 for the first
  * @param syncedPosition how far the log was durable when the segment was created
- * @param cleanRevision no record is in the file that a change at or below it has superseded
+ * @param cleanRevision the file holds no change that was superseded at or below this revision
  * @param before the state before the first frame
  */
 public record SegmentHeader(
@@ -54,12 +54,12 @@ public record SegmentHeader(
     private static final int CRC = 12;
     private static final int STORE_ID = 16;
 
-    /** The header of the first segment of a fresh log. */
+    /** Returns the header of a new log's first segment. */
     public static SegmentHeader first(long storeId) {
         return new SegmentHeader(storeId, 1, FIRST_SEQUENCE, FIRST_SEQUENCE, 0, 0, 0, 0, FrameInfo.FRESH);
     }
 
-    /** The header of the segment that follows one which has come to its end. */
+    /** Returns the header of the successor of a full segment. */
     public static SegmentHeader after(Segment segment, int fileId, FrameInfo last, long syncedPosition) {
         SegmentHeader header = segment.header();
         int sequence = Math.incrementExact(header.lastSequence);
@@ -68,9 +68,9 @@ public record SegmentHeader(
     }
 
     /**
-     * The header of the file that takes the place of some adjacent segments; its length is not known yet.
+     * Returns the provisional header for the merge of adjacent segments; see {@link #withLength}.
      *
-     * @param cleanRevision what the owner had forgotten before the first record was copied
+     * @param cleanRevision the revision up to which compaction had finished when the merge started
      */
     public static SegmentHeader packed(SegmentHeader first, SegmentHeader last, int fileId, long cleanRevision) {
         return new SegmentHeader(
@@ -98,7 +98,7 @@ public record SegmentHeader(
                 before);
     }
 
-    /** First main revision that the segment can hold. */
+    /** Returns the lowest main revision that the segment can hold. */
     long firstRevision() {
         return before.revision() + 1;
     }
@@ -116,9 +116,9 @@ public record SegmentHeader(
     }
 
     /**
-     * Reads the header of a file, null if it is damaged or was never written.
+     * Returns the header of a file, or null if it is invalid or was never written.
      *
-     * @throws IOException if a newer version wrote the file
+     * @throws IOException if the file has a newer format
      */
     public static @Nullable SegmentHeader decode(MemorySegment memory, Path path) throws IOException {
         if (memory.byteSize() < BYTES || memory.get(StoredRecord.LONG, 0) != MAGIC) {

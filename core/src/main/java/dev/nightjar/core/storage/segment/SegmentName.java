@@ -9,8 +9,8 @@ import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The name of a segment file, {@code 0000002a-00000000001f4a21-0000002b.seg}: first sequence, first main revision, file
- * id, all hexadecimal; {@code .pack} if the file is the packed form of one or more segments. Names sort like the log.
+ * The name of a segment file, such as {@code 0000002a-00000000001f4a21-0000002b.seg}: first sequence, first main
+ * revision and file ID in hexadecimal. Merged segments end in {@code .pack}. Names sort in log order.
  */
 public record SegmentName(int firstSequence, long firstRevision, int fileId, boolean packed)
         implements Comparable<SegmentName> {
@@ -26,7 +26,7 @@ public record SegmentName(int firstSequence, long firstRevision, int fileId, boo
         return new SegmentName(header.firstSequence(), header.firstRevision(), header.fileId(), header.isPacked());
     }
 
-    /** Null if the name is not that of a segment. */
+    /** Returns null if this is not a segment name. */
     public static @Nullable SegmentName parse(String name) {
         boolean packed = name.endsWith(PACKED);
         int stem = name.length() - (packed ? PACKED : GROWING).length();
@@ -59,7 +59,7 @@ public record SegmentName(int firstSequence, long firstRevision, int fileId, boo
                 + (packed ? PACKED : GROWING);
     }
 
-    /** Of several files for the same sequence the newest comes first: it is the packed form of the others. */
+    /** Among files with the same first sequence the newest comes first, as it is the merge of the others. */
     @Override
     public int compareTo(SegmentName other) {
         return firstSequence == other.firstSequence
@@ -67,7 +67,7 @@ public record SegmentName(int firstSequence, long firstRevision, int fileId, boo
                 : Integer.compare(firstSequence, other.firstSequence);
     }
 
-    // Written out, as every start asks for it once: what a record has by itself is then made first.
+    // Handwritten because bootstrapping a record's generated methods would slow down the start.
 
     @Override
     public boolean equals(@Nullable Object other) {

@@ -24,9 +24,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The segments of an open log and the names of their files. The apply thread adds a new one, maintenance puts packed
- * ones in the place of others; any thread reads the table. The set holds one reference to the current
- * table and releases it when it publishes the next.
+ * The current segments of an open log. The apply thread adds segments, the maintenance thread replaces them with merged
+ * ones, and any thread may read. Each change publishes a new {@link SegmentTable}; the set holds one reference to the
+ * current one.
  */
 public final class SegmentSet {
 
@@ -60,17 +60,16 @@ public final class SegmentSet {
         this.nextFileId = new AtomicInteger(nextFileId);
     }
 
-    /** Where the files are. */
     public Path data() {
         return data;
     }
 
-    /** The current table without a reference: for metadata, not for mapped bytes. */
+    /** Returns the current table without retaining it. Safe for metadata, but not for mapped bytes. */
     public SegmentTable table() {
         return table;
     }
 
-    /** The current table with a reference, which the caller closes. */
+    /** Retains and returns the current table, which the caller closes. */
     public SegmentTable acquire() {
         SegmentTable current = table;
         while (!current.tryRetain()) {
@@ -79,22 +78,20 @@ public final class SegmentSet {
         return current;
     }
 
-    /** An id that no file has or had. */
     public int takeFileId() {
         return nextFileId.getAndIncrement();
     }
 
-    /** Bytes of deleted files that the disk still has to keep. */
+    /** Returns the size of deleted files that are still mapped. */
     public long removedBytes() {
         return unmapper.diskBytes();
     }
 
-    /** Makes the names of all files durable. */
     public void syncNames() throws IOException {
         files.syncDirectory(data);
     }
 
-    /** Makes the names of segments added since the last call durable. */
+    /** Syncs the directory if a segment was added since the last call. */
     public void syncChangedNames() throws IOException {
         if (namesChanged) {
             namesChanged = false;
@@ -102,7 +99,7 @@ public final class SegmentSet {
         }
     }
 
-    /** Adds an empty segment behind all others. */
+    /** Creates and publishes a new active segment. */
     public Segment add(SegmentHeader header, long targetBytes) throws IOException {
         Segment next = Segment.create(files, data, header);
         try {
@@ -118,7 +115,7 @@ public final class SegmentSet {
         return next;
     }
 
-    /** Leaves a full segment with a single mapping. */
+    /** Consolidates the mappings of a full segment into one. */
     public void remap(Segment full) throws IOException {
         Arena outgrown = full.remap();
         SegmentTable before;
@@ -154,7 +151,7 @@ public final class SegmentSet {
         return earlier.stream().filter(each -> each.contains(segment)).toList();
     }
 
-    /** A file for the packed form of some segments, under a temporary name. */
+    /** Creates the temporary output file of a merge. */
     public Segment createPacked(SegmentHeader header) throws IOException {
         return Segment.create(files, data, header);
     }
@@ -165,7 +162,7 @@ public final class SegmentSet {
         files.delete(segment.path());
     }
 
-    /** Gives a complete packed file its name and lets it take the place of the segments that it was made of. */
+    /** Renames a complete merged segment and publishes it in place of its sources. */
     public void install(Segment packed, List<Segment> run) throws IOException {
         packed.finish(files);
         packed.onCorruption(corruptionListener);
@@ -173,7 +170,7 @@ public final class SegmentSet {
         publish(before -> before.replace(run, packed)).close();
     }
 
-    /** Removes segments whose content is in a packed file and whose places nobody has any more. */
+    /** Deletes the sources of a merge, once the index no longer points to them. */
     public void retire(List<Segment> run) throws IOException {
         publish(SegmentTable::withoutRetired).close();
         unmapper.unmapUnused();
@@ -182,13 +179,13 @@ public final class SegmentSet {
         }
     }
 
-    /** Unmaps and closes all files as they are, regardless of readers. */
+    /** Unmaps and closes all files without syncing, regardless of readers. */
     public void close() throws IOException {
         unmapper.unmapAll();
         Segment.closeAll(table.segments());
     }
 
-    /** Closes all files as they are; the mappings stay. */
+    /** Closes all files without syncing. The mappings stay. */
     public void closeFiles() throws IOException {
         SegmentTable all = table;
         for (int i = 0; i < all.count(); i++) {
@@ -227,7 +224,6 @@ public final class SegmentSet {
             obsolete.add(new Obsolete(mapping, tables, diskBytes));
         }
 
-        /** Bytes of deleted files that are still mapped. */
         long diskBytes() {
             return obsolete.stream().mapToLong(Obsolete::diskBytes).sum();
         }
@@ -248,7 +244,7 @@ public final class SegmentSet {
             unmapIf(each -> each.tables.stream().allMatch(SegmentTable::isReleased));
         }
 
-        /** Closes all mappings, also those in use. */
+        /** Closes all mappings, including those in use. */
         void unmapAll() {
             unmapIf(_ -> true);
         }

@@ -17,11 +17,11 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The segments of a log at one moment. The set is immutable; any thread. The table is reference-counted:
- * its segments stay mapped while a reference is held, also after their files have been deleted.
+ * An immutable, reference-counted list of a log's segments. They stay mapped while a reference is held, even after
+ * their files are deleted. Thread-safe.
  *
- * <p>While segments are being replaced by their packed form, {@code order} has the new file, and places in the old
- * files are still found.
+ * <p>During a merge, the log order contains the merged segment, while its <i>retired</i> sources can still be read by
+ * address.
  */
 public final class SegmentTable implements RecordStore.Snapshot {
 
@@ -34,7 +34,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
     private final Runnable onRelease;
     private volatile boolean hasDeletedFiles;
 
-    /** A table whose segments are unmapped by their owner. */
+    /** Creates a table whose segments the caller unmaps. */
     public SegmentTable(List<Segment> order) {
         this(order, List.of(), () -> {});
     }
@@ -62,7 +62,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
         return new SegmentTable(more, retired(), onRelease);
     }
 
-    /** Puts the packed form of adjacent segments in their place; they stay to be found by place. */
+    /** Returns a table in which a merged segment replaces its sources, which become retired. */
     SegmentTable replace(List<Segment> run, Segment packed) {
         List<Segment> changed = new ArrayList<>(Arrays.asList(order));
         int at = changed.indexOf(run.getFirst());
@@ -71,17 +71,16 @@ public final class SegmentTable implements RecordStore.Snapshot {
         return new SegmentTable(changed, run, onRelease);
     }
 
-    /** Forgets segments that have been replaced. */
     SegmentTable withoutRetired() {
         return new SegmentTable(Arrays.asList(order), List.of(), onRelease);
     }
 
-    /** The same segments with a reference count of their own. */
+    /** Returns the same segments with a new reference count. */
     SegmentTable copy() {
         return new SegmentTable(Arrays.asList(order), retired(), onRelease);
     }
 
-    /** All segments in no particular order, including those that are being replaced. */
+    /** Returns all segments, including retired ones, in no particular order. */
     public List<Segment> segments() {
         return Arrays.stream(byFile).filter(Objects::nonNull).toList();
     }
@@ -171,7 +170,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
         return record.totalBytes();
     }
 
-    /** Index of the segment with a sequence. */
+    /** Returns the index of the segment that contains a sequence number. */
     public int indexOfSequence(int sequence) {
         int low = 1;
         int high = order.length;
@@ -186,7 +185,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
         return low - 1;
     }
 
-    /** Index of the last segment that begins at or below a revision, 0 if all begin above. */
+    /** Returns the index of the last segment that starts at or below a revision, or 0 if there is none. */
     private int indexOfRevision(long revision) {
         int low = 1;
         int high = order.length;
@@ -201,7 +200,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
         return low - 1;
     }
 
-    /** The segment of a file, null if it is not there any more. */
+    /** Returns the segment with a file ID, or null if it is gone. */
     public @Nullable Segment find(int fileId) {
         for (int slot = fileId & (byFile.length - 1); ; slot = (slot + 1) & (byFile.length - 1)) {
             Segment segment = byFile[slot];
@@ -233,17 +232,16 @@ public final class SegmentTable implements RecordStore.Snapshot {
         return to + 1;
     }
 
-    /** A walk over the changes of some segments that can pause at any of them. One thread. */
+    /** Iterates over the changes in a revision range across segments. */
     private static final class SegmentCursor implements RecordStore.Cursor {
 
         private final Segment[] segments;
         private final long from;
         private final long to;
 
-        /** The segment that comes next. */
         private int nextSegment;
 
-        // Where the walk is: the next record, the end of its frame, what can be read of its segment.
+        // Offsets of the next record, the end of its frame, and the readable end of its segment.
         private long at;
         private long frameEnd;
         private long limit;
@@ -270,7 +268,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
             return null;
         }
 
-        /** Goes to the next frame that has a record and may have a wanted one. */
+        /** Advances to the next non-empty frame that may hold a revision in range. */
         private boolean nextFrame() {
             while (frameEnd < limit || nextSegment()) {
                 if (frameEnd == limit) {
@@ -293,7 +291,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
                 return false;
             }
             Segment segment = segments[nextSegment++];
-            // In this order: the frame that is found starts at or before the end that is read after it.
+            // Seek before reading the end, so that the frame starts at or before it.
             frameEnd = segment.seek(from);
             limit = segment.end();
             at = frameEnd;

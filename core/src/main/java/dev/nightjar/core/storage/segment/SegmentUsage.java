@@ -10,20 +10,17 @@ import dev.nightjar.core.storage.StoredRecord;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * What the records of one segment take, and how much of that is still of use. Bytes are added by the one that appends;
- * any thread releases and reads.
+ * Counts the live and garbage bytes of one segment. Only the appending thread adds bytes; any thread may release and
+ * read.
  */
 public final class SegmentUsage {
-    /** Of all records. */
     private volatile long recordBytes;
 
-    /** Of records that are not changes. */
+    /** Size of the records that are not changes. */
     private volatile long rowBytes;
 
-    /** Of puts that nobody can reach. */
     private final AtomicLong releasedPuts = new AtomicLong();
 
-    /** Of tombstones that nobody can reach. */
     private final AtomicLong releasedTombstones = new AtomicLong();
 
     void recordsAdded(long bytes) {
@@ -36,7 +33,7 @@ public final class SegmentUsage {
         rowBytes = before + bytes;
     }
 
-    /** Notes that nobody can reach a change any more. */
+    /** Counts an unreachable change as garbage. */
     public void released(StoredRecord change) {
         (change.type() == RecordType.TOMBSTONE ? releasedTombstones : releasedPuts).addAndGet(change.totalBytes());
     }
@@ -49,21 +46,21 @@ public final class SegmentUsage {
         return releasedTombstones.get();
     }
 
-    /** Whether no change has been released. */
+    /** Returns whether no change has been released. */
     boolean isClean() {
         return releasedPuts.get() + releasedTombstones.get() == 0;
     }
 
-    /** Bytes of the changes that have not been released. */
+    /** Returns the size of the changes that have not been released. */
     long changeBytesInUse() {
         return recordBytes - rowBytes - releasedPuts.get() - releasedTombstones.get();
     }
 
     /**
-     * Bytes that packing would keep.
+     * Returns the number of bytes that a merge would keep.
      *
-     * @param rowsAreVoid whether all rows have been written anew behind the segment
-     * @param tombstonesAreVoid whether those that were released have nothing to hide before it
+     * @param rowsAreVoid whether all rows have been rewritten after this segment
+     * @param tombstonesAreVoid whether the released tombstones shadow nothing in earlier segments
      */
     long neededBytes(boolean rowsAreVoid, boolean tombstonesAreVoid) {
         return recordBytes
@@ -72,12 +69,11 @@ public final class SegmentUsage {
                 - (rowsAreVoid ? rowBytes : 0);
     }
 
-    /** What only whoever has read all records can count. */
+    /** Returns the counters to store in an index snapshot. */
     public ImageHead.Account account() {
         return new ImageHead.Account(rowBytes, releasedPuts.get(), releasedTombstones.get());
     }
 
-    /** The counts of an image, in place of reading the records. */
     public void restore(ImageHead.Account account) {
         rowBytes = account.rowBytes();
         releasedPuts.set(account.releasedPuts());

@@ -21,13 +21,12 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What a checkpoint of a log is, and when it is not taken for one. */
 class CheckpointTest {
 
     private final HostileFileSystem files = new HostileFileSystem();
 
     @Test
-    void checkpointOpensEqualAndSharesNothingThatIsStillWritten() throws IOException {
+    void restored_checkpoint_equals_the_log_and_is_isolated_from_later_writes() throws IOException {
         Path copy = Path.of("/copy");
         files.createDirectories(copy);
         List<String> before;
@@ -51,12 +50,12 @@ class CheckpointTest {
         try (SegmentLog log = open()) {
             assertThat(all(log)).hasSize(before.size() + 1);
         }
-        // What was written after the restore did not reach the copy.
+        // Writes after the restore did not modify the checkpoint.
         SegmentLog.restore(new SegmentLog.Options(files, Path.of("/third"), 2048, 9, Runnable::run), copy);
     }
 
     @Test
-    void checkpointOfAFreshLogCanBeRestored() throws IOException {
+    void checkpoint_of_an_empty_log_can_be_restored() throws IOException {
         Path copy = Path.of("/copy");
         files.createDirectories(copy);
         try (SegmentLog log = open()) {
@@ -71,7 +70,7 @@ class CheckpointTest {
     }
 
     @Test
-    void damagedCheckpointIsRefusedAndTheLogStays() throws IOException {
+    void corrupt_checkpoint_is_rejected_and_the_log_is_unchanged() throws IOException {
         Path copy = Path.of("/copy");
         files.createDirectories(copy);
         try (SegmentLog log = open()) {
@@ -108,7 +107,7 @@ class CheckpointTest {
             var _ = file.write(ByteBuffer.wrap(new byte[] {1}), length);
         }
         assertRestoreFails(longer, copy);
-        assertThat(longer.content(segment)).as("left as it is").hasSize(length + 1);
+        assertThat(longer.content(segment)).as("checkpoint is not repaired").hasSize(length + 1);
     }
 
     private static SegmentLog.Options other(HostileFileSystem files) {

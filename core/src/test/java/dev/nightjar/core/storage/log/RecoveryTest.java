@@ -38,7 +38,7 @@ class RecoveryTest {
     private final HostileFileSystem files = new HostileFileSystem();
 
     @Test
-    void lastFrameTornAtAnyByteIsCutAndTheLogGoesOn() throws IOException {
+    void last_frame_torn_at_any_byte_is_truncated() throws IOException {
         SegmentLog log = open(files, TORN_SEGMENT_BYTES);
         append(log, 2, "a", "one");
         append(log, 3, "b", "two");
@@ -74,9 +74,9 @@ class RecoveryTest {
         }
     }
 
-    /** The files of a version that gave a segment its length before its content, and of a copy that keeps holes. */
+    /** Earlier versions preallocated with holes, and sparse copies can create them. */
     @Test
-    void partOfAFileThatWasNeverWrittenIsNotMapped() throws IOException {
+    void holes_in_a_segment_are_not_mapped() throws IOException {
         SegmentLog log = open(files, 1 << 20);
         append(log, 2, "a", "one");
         Path segment = DATA.resolve(files.list(DATA).getFirst());
@@ -93,7 +93,7 @@ class RecoveryTest {
     }
 
     @Test
-    void killedOnAFullDiskItStartsAgainAndStopsAtTheNextWrite() throws IOException {
+    void log_recovers_on_a_full_disk_and_fails_at_the_next_write() throws IOException {
         SegmentLog log = open(files, 64 << 20);
         append(log, 2, "a", "one");
         HostileFileSystem full = files.copy();
@@ -112,7 +112,7 @@ class RecoveryTest {
     }
 
     @Test
-    void roomIsMadeAheadOfTheFramesOneStepAtATimeAndGivenBackAtTheEnd() throws IOException {
+    void space_is_preallocated_in_steps_and_trimmed_on_close() throws IOException {
         long segmentBytes = 2L * Segment.ROOM_BYTES;
         try (SegmentLog log = open(files, segmentBytes)) {
             append(log, 2, "a", "one");
@@ -126,7 +126,7 @@ class RecoveryTest {
     }
 
     @Test
-    void flippedByteAnywhereInWhatWasSyncedIsRefusedWithFileAndOffset() throws IOException {
+    void bit_flip_in_synced_data_is_reported_with_file_and_offset() throws IOException {
         try (SegmentLog log = open(files, 600)) {
             for (int revision = 2; revision < 14; revision++) {
                 append(log, revision, "key" + revision, "value " + revision);
@@ -137,7 +137,7 @@ class RecoveryTest {
         for (String name : names) {
             Path segment = DATA.resolve(name);
             boolean last = name.equals(names.getLast());
-            // The last frame only says that those before it are durable; without it they still are.
+            // The last frame only records the synced position, so losing it loses no data.
             int length = files.content(segment).length - (last ? FrameFormat.HEADER_BYTES : 0);
             for (int at = 0; at < length; at++) {
                 HostileFileSystem damaged = files.copy();
@@ -153,7 +153,7 @@ class RecoveryTest {
     }
 
     @Test
-    void lostSegmentOrLostEndOfASegmentIsRefused() throws IOException {
+    void missing_or_truncated_segment_is_corruption() throws IOException {
         try (SegmentLog log = open(files, 600)) {
             for (int revision = 2; revision < 14; revision++) {
                 append(log, revision, "key" + revision, "value " + revision);
@@ -176,7 +176,7 @@ class RecoveryTest {
     }
 
     @Test
-    void imageOfAFrameInAValueIsNotTakenForAFrame() throws IOException {
+    void frame_embedded_in_a_value_is_ignored() throws IOException {
         HostileFileSystem other = new HostileFileSystem();
         byte[] image;
         try (SegmentLog log = open(other, TORN_SEGMENT_BYTES)) {
@@ -200,7 +200,7 @@ class RecoveryTest {
     }
 
     @Test
-    void powerLossAtAnyMomentLeavesAPrefixWithItsAppliedIndex() throws IOException {
+    void power_loss_leaves_a_prefix_that_matches_its_applied_index() throws IOException {
         Random random = new Random(seed);
         try {
             for (int run = 0; run < 150; run++) {
@@ -245,7 +245,7 @@ class RecoveryTest {
     }
 
     @Test
-    void checkpointStaysWholeWhateverHappensToTheStoreAfterwards() throws IOException {
+    void checkpoint_survives_power_loss_and_later_appends() throws IOException {
         Random random = new Random(seed);
         Path copy = Path.of("/copy");
         for (int run = 0; run < 100; run++) {
@@ -271,7 +271,7 @@ class RecoveryTest {
     }
 
     @Test
-    void powerLossWhileAStoreIsRestoredLeavesOneOrTheOther() throws IOException {
+    void power_loss_during_restore_leaves_the_old_or_the_new_log() throws IOException {
         Random random = new Random(seed);
         Path copy = Path.of("/copy");
         files.createDirectories(copy);
@@ -302,7 +302,7 @@ class RecoveryTest {
     }
 
     @Test
-    void powerLossWhileAStoreIsCreatedLeavesAnEmptyStore() throws IOException {
+    void power_loss_during_creation_leaves_an_empty_store() throws IOException {
         Random random = new Random(seed);
         for (int budget = 0; budget < 400; budget += 3) {
             HostileFileSystem disk = new HostileFileSystem();

@@ -43,7 +43,7 @@ class SegmentLogTest {
     private final HostileFileSystem files = new HostileFileSystem();
 
     @Test
-    void recordsAreReadBackWhereTheyWereWritten() throws IOException {
+    void records_are_readable_by_address() throws IOException {
         try (SegmentLog log = open()) {
             Frame frame = log.begin();
             long first = put(frame, 2, "a", "one");
@@ -61,7 +61,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void scanShowsTheRevisionsAskedForAcrossSegmentsAndStopsWhenTold() throws IOException {
+    void scan_visits_a_revision_range_across_segments_and_can_stop_early() throws IOException {
         try (SegmentLog log = open()) {
             for (int revision = 2; revision < 500; revision++) {
                 append(log, revision, "key" + revision, "v".repeat(revision % 60));
@@ -82,7 +82,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void scanFindsARevisionInsideALargeSegment() throws IOException {
+    void scan_seeks_to_a_revision_within_a_large_segment() throws IOException {
         try (SegmentLog log = SegmentLog.open(options(1 << 20))) {
             for (int revision = 2; revision < 2000; revision++) {
                 append(log, revision, "key" + revision, "v".repeat(100));
@@ -102,7 +102,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void frameLargerThanASegmentIsWrittenWhole() throws IOException {
+    void frame_may_exceed_the_segment_size() throws IOException {
         List<Long> places = new ArrayList<>();
         try (SegmentLog log = open()) {
             append(log, 2, "a", "before");
@@ -122,7 +122,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void sealedSegmentsAreSyncedInTheBackgroundAndCutToTheirLength() throws IOException {
+    void full_segments_are_sealed_in_the_background() throws IOException {
         Queue<Runnable> background = new ArrayDeque<>();
         SegmentLog.Options options = new SegmentLog.Options(files, STORE, 2048, 7, background::add);
         try (SegmentLog log = SegmentLog.open(options)) {
@@ -141,7 +141,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void theBackgroundIsAskedToSyncOnceForAMebibyteAndAgainWhenItHas() throws IOException {
+    void at_most_one_background_sync_is_pending() throws IOException {
         Queue<Runnable> background = new ArrayDeque<>();
         SegmentLog.Options options = new SegmentLog.Options(files, STORE, SegmentLog.SEGMENT_BYTES, 7, background::add);
         try (SegmentLog log = SegmentLog.open(options)) {
@@ -160,7 +160,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void aStoreThatIsClosedSyncsByItselfWhenTheBackgroundHasEnded() throws IOException {
+    void close_syncs_when_the_background_executor_is_shut_down() throws IOException {
         Executor ended = task -> {
             throw new RejectedExecutionException();
         };
@@ -174,7 +174,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void syncTellsTheAppliedIndexThatIsDurable() throws IOException {
+    void sync_returns_the_durable_applied_index() throws IOException {
         try (SegmentLog log = open()) {
             append(log, 2, "a", "1");
             append(log, 3, "b", "2");
@@ -183,7 +183,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void secondOpenIsRefused() throws IOException {
+    void second_open_is_rejected() throws IOException {
         try (SegmentLog log = open()) {
             assertThat(log.sizeBytes()).isPositive();
             assertThatThrownBy(this::open).isInstanceOf(IOException.class).hasMessageContaining("is locked");
@@ -192,7 +192,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void secondOpenOfARealDirectoryIsRefused(@TempDir Path directory) throws IOException {
+    void second_open_of_a_real_directory_is_rejected(@TempDir Path directory) throws IOException {
         SegmentLog.Options options = new SegmentLog.Options(FileSystem.real(), directory, 4096, 7, Runnable::run);
         try (SegmentLog log = SegmentLog.open(options)) {
             append(log, 2, "a", "1");
@@ -206,7 +206,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void newerFormatsAreRefusedInClearWords() throws IOException {
+    void newer_format_is_rejected_with_both_versions() throws IOException {
         open().close();
         HostileFileSystem newerStore = files.copy();
         newerStore.lose(STORE.resolve("format"));
@@ -223,7 +223,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void foreignFilesAreRefused() throws IOException {
+    void foreign_files_are_rejected() throws IOException {
         open().close();
         Path segment = DATA.resolve(files.list(DATA).getFirst());
         HostileFileSystem foreignSegment = files.copy();
@@ -239,7 +239,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void lostFormatFileDoesNotMakeTheStoreFresh() throws IOException {
+    void missing_format_file_is_corruption() throws IOException {
         try (SegmentLog log = open()) {
             append(log, 2, "a", "1");
         }
@@ -248,7 +248,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void fullDiskStopsTheLogUntilItIsOpenedAnew() throws IOException {
+    void full_disk_fails_the_log_until_it_is_reopened() throws IOException {
         SegmentLog log = open();
         append(log, 2, "a", "1");
         files.setFreeBytes(50);
@@ -268,7 +268,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void failedSyncStopsTheLog() throws IOException {
+    void failed_sync_fails_the_log() throws IOException {
         SegmentLog log = open();
         append(log, 2, "a", "1");
         files.failSyncs(1);
@@ -278,7 +278,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void failedSyncInTheBackgroundStopsTheLog() throws IOException {
+    void failed_background_sync_fails_the_log() throws IOException {
         Queue<Runnable> background = new ArrayDeque<>();
         SegmentLog log = SegmentLog.open(new SegmentLog.Options(files, STORE, 2048, 7, background::add));
         int revision = 2;
@@ -292,7 +292,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void aFrameForWhichRoomWasMadeIsWrittenWholeAlsoWhenItNeedsANewSegment() throws IOException {
+    void append_and_roll_are_retried_after_space_is_reclaimed() throws IOException {
         SegmentLog log = open();
         append(log, 2, "a", "1");
         for (int revision = 3; revision < 40; revision++) {
@@ -322,7 +322,7 @@ class SegmentLogTest {
     }
 
     @Test
-    void closeUnmapsRecordsThatAreStillHeld() throws IOException {
+    void close_unmaps_records_that_are_still_referenced() throws IOException {
         SegmentLog log = open();
         append(log, 2, "a", "1");
         List<StoredRecord> kept = new ArrayList<>();

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A log whose files are read by several threads is the one that a single thread finds. */
+/** Parallel segment scans must give the same result as a sequential scan. */
 class SegmentScansTest {
 
     private static final Path STORE = Path.of("/store");
@@ -57,7 +57,7 @@ class SegmentScansTest {
     }
 
     @Test
-    void theRecordsComeInTheOrderOfTheLog() throws IOException {
+    void records_are_recovered_in_log_order() throws IOException {
         List<String> wanted;
         try (SegmentLog log = open(one)) {
             wanted = all(log);
@@ -71,7 +71,7 @@ class SegmentScansTest {
     }
 
     @Test
-    void theFirstDamageIsNamedAndEveryFileClosed() throws IOException {
+    void first_corruption_is_reported_and_all_files_are_closed() throws IOException {
         List<String> names = one.list(DATA);
         for (String name : List.of(names.get(2), names.get(4))) {
             one.flip(DATA.resolve(name), SegmentHeader.BYTES + FrameFormat.HEADER_BYTES + 3, 1);
@@ -84,7 +84,7 @@ class SegmentScansTest {
     }
 
     @Test
-    void aFileThatCannotBeReadIsReportedAndEveryOtherClosed() throws IOException {
+    void read_error_is_reported_and_all_files_are_closed() throws IOException {
         many.unreadable = one.list(DATA).get(3);
         IOException failure = catchThrowableOfType(IOException.class, () -> open(many));
         assertThat(failure).hasMessageContaining("injected read error");
