@@ -17,11 +17,11 @@ final class GroupWriter {
     private static final int BUFFER_BYTES = 1 << 20;
 
     /** Many members never write a larger group. */
-    private static final int FIRST_BUFFER_BYTES = 64 << 10;
+    private static final int INITIAL_BUFFER_BYTES = 64 << 10;
 
     private final FileSystem files;
     private final LogOptions options;
-    private ByteBuffer buffer = ByteBuffer.allocateDirect(FIRST_BUFFER_BYTES);
+    private ByteBuffer buffer = ByteBuffer.allocateDirect(INITIAL_BUFFER_BYTES);
     private int[] offsets = new int[512];
     private int count;
 
@@ -57,16 +57,16 @@ final class GroupWriter {
             throw new IllegalArgumentException("entry too large: " + payload + " bytes");
         }
         if (LogRecord.HEADER_BYTES > buffer.remaining()) {
-            makeRoom(segment);
+            growOrFlush(segment);
         }
         LogRecord.encodeHeader(entry, (int) groupStart, buffer);
-        for (int at = 0; at < payload; ) {
+        for (int pos = 0; pos < payload; ) {
             if (!buffer.hasRemaining()) {
-                makeRoom(segment);
+                growOrFlush(segment);
             }
-            int piece = Math.min(buffer.remaining(), payload - at);
-            buffer.put(entry.payload().slice(entry.payload().position() + at, piece));
-            at += piece;
+            int chunk = Math.min(buffer.remaining(), payload - pos);
+            buffer.put(entry.payload().slice(entry.payload().position() + pos, chunk));
+            pos += chunk;
         }
         if (count == offsets.length) {
             offsets = Arrays.copyOf(offsets, 2 * count);
@@ -80,34 +80,34 @@ final class GroupWriter {
         if (count == 0) {
             return;
         }
-        spill(segment);
+        flush(segment);
         options.observer().written(position - groupStart, writeNanos);
         if (options.sync()) {
-            long begun = options.ticker().getAsLong();
+            long startNanos = options.ticker().getAsLong();
             segment.file.sync();
-            options.observer().synced(options.ticker().getAsLong() - begun);
+            options.observer().synced(options.ticker().getAsLong() - startNanos);
         }
         for (int i = 0; i < count; i++) {
             long end = i + 1 < count ? offsets[i + 1] : position;
-            segment.added(offsets[i], (int) (end - offsets[i]));
+            segment.addRecord(offsets[i], (int) (end - offsets[i]));
         }
     }
 
-    private void makeRoom(Segment segment) throws IOException {
+    private void growOrFlush(Segment segment) throws IOException {
         if (buffer.capacity() == BUFFER_BYTES) {
-            spill(segment);
+            flush(segment);
         } else {
             buffer = ByteBuffer.allocateDirect(BUFFER_BYTES).put(buffer.flip());
         }
     }
 
-    private void spill(Segment segment) throws IOException {
+    private void flush(Segment segment) throws IOException {
         buffer.flip();
         int bytes = buffer.remaining();
         if (bytes > 0) {
-            long begun = options.ticker().getAsLong();
+            long startNanos = options.ticker().getAsLong();
             files.writeWithRetry(segment.file, buffer, bufferStart);
-            writeNanos += options.ticker().getAsLong() - begun;
+            writeNanos += options.ticker().getAsLong() - startNanos;
             bufferStart += bytes;
         }
         buffer.clear();

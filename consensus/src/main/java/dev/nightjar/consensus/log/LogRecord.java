@@ -46,7 +46,7 @@ public record LogRecord(long index, long term, byte type, ByteBuffer payload) {
         return HEADER_BYTES + payloadBytes;
     }
 
-    static boolean isPossibleLength(int length) {
+    static boolean isValidLength(int length) {
         return length >= BODY_BYTES && length <= BODY_BYTES + MAX_PAYLOAD_BYTES;
     }
 
@@ -62,7 +62,7 @@ public record LogRecord(long index, long term, byte type, ByteBuffer payload) {
     }
 
     /** Returns whether the record at {@code start} matches its checksum. The buffer must hold all of it. */
-    static boolean isWhole(ByteBuffer buffer, int start) {
+    static boolean hasValidChecksum(ByteBuffer buffer, int start) {
         CRC32C crc = new CRC32C();
         crc.update(buffer.slice(start, 4));
         crc.update(buffer.slice(start + PREFIX_BYTES, buffer.getInt(start)));

@@ -22,21 +22,21 @@ import org.jspecify.annotations.Nullable;
  */
 final class ReadAhead {
     /** Enough for replay or for a few followers. */
-    private static final int PIECES = 4;
+    private static final int CHUNKS = 4;
 
     private static final int SMALL_BYTES = 4096;
     private static final int LARGE_BYTES = 256 << 10;
 
-    private final AtomicReferenceArray<@Nullable Piece> pieces = new AtomicReferenceArray<>(PIECES);
+    private final AtomicReferenceArray<@Nullable Chunk> chunks = new AtomicReferenceArray<>(CHUNKS);
     private final AtomicInteger nextVictim = new AtomicInteger();
 
     /**
      * Cached bytes of a segment.
      *
-     * @param cuts {@link Segment#cuts} before the bytes were read
+     * @param truncationEpoch {@link Segment#truncationEpoch} before the bytes were read
      * @param start file offset of the bytes
      */
-    private record Piece(Segment segment, int cuts, long start, ByteBuffer bytes) {
+    private record Chunk(Segment segment, int truncationEpoch, long start, ByteBuffer bytes) {
         long end() {
             return start + bytes.limit();
         }
@@ -45,74 +45,74 @@ final class ReadAhead {
     /** Reads the record at {@code offset}, which must exist. */
     LogRecord read(Segment segment, long offset, long index, Supplier<String> name) throws IOException {
         int victim = -1;
-        for (int i = 0; i < PIECES; i++) {
-            Piece piece = pieces.get(i);
-            if (piece == null || piece.segment != segment || piece.cuts != segment.cuts()) {
+        for (int i = 0; i < CHUNKS; i++) {
+            Chunk chunk = chunks.get(i);
+            if (chunk == null || chunk.segment != segment || chunk.truncationEpoch != segment.truncationEpoch()) {
                 continue;
             }
-            if (holds(piece, offset)) {
-                return decode(piece, offset, index, name);
+            if (contains(chunk, offset)) {
+                return decode(chunk, offset, index, name);
             }
             // The record follows the chunk or straddles its end.
-            if (offset > piece.start && offset <= piece.end()) {
+            if (offset > chunk.start && offset <= chunk.end()) {
                 victim = i;
             }
         }
         boolean sequential = victim >= 0;
         if (!sequential) {
-            victim = Math.floorMod(nextVictim.getAndIncrement(), PIECES);
+            victim = Math.floorMod(nextVictim.getAndIncrement(), CHUNKS);
         }
-        Piece piece = load(segment, offset, sequential ? LARGE_BYTES : SMALL_BYTES, index, name);
-        pieces.set(victim, piece);
-        return decode(piece, offset, index, name);
+        Chunk chunk = load(segment, offset, sequential ? LARGE_BYTES : SMALL_BYTES, index, name);
+        chunks.set(victim, chunk);
+        return decode(chunk, offset, index, name);
     }
 
     /** Returns whether the chunk contains the entire record. */
-    private static boolean holds(Piece piece, long offset) {
-        if (offset < piece.start || offset + LogRecord.HEADER_BYTES > piece.end()) {
+    private static boolean contains(Chunk chunk, long offset) {
+        if (offset < chunk.start || offset + LogRecord.HEADER_BYTES > chunk.end()) {
             return false;
         }
-        int length = piece.bytes.getInt((int) (offset - piece.start));
-        return LogRecord.isPossibleLength(length) && offset + LogRecord.PREFIX_BYTES + length <= piece.end();
+        int length = chunk.bytes.getInt((int) (offset - chunk.start));
+        return LogRecord.isValidLength(length) && offset + LogRecord.PREFIX_BYTES + length <= chunk.end();
     }
 
-    private static Piece load(Segment segment, long offset, int wanted, long index, Supplier<String> name)
+    private static Chunk load(Segment segment, long offset, int maxBytes, long index, Supplier<String> name)
             throws IOException {
         // Read the epoch first, so that a concurrent truncation invalidates the chunk.
-        int cuts = segment.cuts();
-        Piece piece = load(segment, cuts, offset, (int) Math.min(wanted, segment.endOffset() - offset));
-        if (piece.bytes.limit() < LogRecord.HEADER_BYTES || !LogRecord.isPossibleLength(piece.bytes.getInt(0))) {
+        int truncationEpoch = segment.truncationEpoch();
+        Chunk chunk = load(segment, truncationEpoch, offset, (int) Math.min(maxBytes, segment.endOffset() - offset));
+        if (chunk.bytes.limit() < LogRecord.HEADER_BYTES || !LogRecord.isValidLength(chunk.bytes.getInt(0))) {
             throw new LogCorruptException(name.get(), offset, "invalid record header for entry " + index);
         }
-        if (!holds(piece, offset)) {
-            piece = load(segment, cuts, offset, LogRecord.PREFIX_BYTES + piece.bytes.getInt(0));
+        if (!contains(chunk, offset)) {
+            chunk = load(segment, truncationEpoch, offset, LogRecord.PREFIX_BYTES + chunk.bytes.getInt(0));
         }
-        if (!holds(piece, offset)) {
+        if (!contains(chunk, offset)) {
             throw new LogCorruptException(name.get(), offset, "entry " + index + " is truncated");
         }
-        return piece;
+        return chunk;
     }
 
-    private static Piece load(Segment segment, int cuts, long offset, int bytes) throws IOException {
+    private static Chunk load(Segment segment, int truncationEpoch, long offset, int bytes) throws IOException {
         ByteBuffer buffer = ByteBuffer.allocate(Math.max(bytes, LogRecord.HEADER_BYTES));
         segment.file.readFully(buffer, offset);
-        return new Piece(segment, cuts, offset, buffer.flip());
+        return new Chunk(segment, truncationEpoch, offset, buffer.flip());
     }
 
-    private static LogRecord decode(Piece piece, long offset, long index, Supplier<String> name) throws IOException {
-        int at = (int) (offset - piece.start);
-        if (!LogRecord.isWhole(piece.bytes, at) || LogRecord.indexAt(piece.bytes, at) != index) {
+    private static LogRecord decode(Chunk chunk, long offset, long index, Supplier<String> name) throws IOException {
+        int pos = (int) (offset - chunk.start);
+        if (!LogRecord.hasValidChecksum(chunk.bytes, pos) || LogRecord.indexAt(chunk.bytes, pos) != index) {
             throw new LogCorruptException(name.get(), offset, "entry " + index + " is damaged");
         }
-        return LogRecord.decode(piece.bytes, at);
+        return LogRecord.decode(chunk.bytes, pos);
     }
 
     /** Evicts the chunks of a deleted segment. */
-    void forget(Segment segment) {
-        for (int i = 0; i < PIECES; i++) {
-            Piece piece = pieces.get(i);
-            if (piece != null && piece.segment == segment) {
-                pieces.compareAndSet(i, piece, null);
+    void evict(Segment segment) {
+        for (int i = 0; i < CHUNKS; i++) {
+            Chunk chunk = chunks.get(i);
+            if (chunk != null && chunk.segment == segment) {
+                chunks.compareAndSet(i, chunk, null);
             }
         }
     }

@@ -23,7 +23,7 @@ final class Segment implements Closeable {
     private volatile long endOffset = SegmentHeader.BYTES;
 
     /** Odd while a truncation is in progress. */
-    private final AtomicInteger cuts = new AtomicInteger();
+    private final AtomicInteger truncationEpoch = new AtomicInteger();
 
     Segment(SegmentHeader header, FileHandle file, long limitBytes) {
         this.header = header;
@@ -49,12 +49,12 @@ final class Segment implements Closeable {
     }
 
     /** Returns whether a record of this size fits at {@code offset}. The first record always fits. */
-    boolean hasRoom(long offset, long bytes) {
+    boolean fits(long offset, long bytes) {
         return offset + bytes <= limitBytes || offset == SegmentHeader.BYTES;
     }
 
     /** Makes a durable record visible to readers. */
-    void added(int offset, int recordBytes) {
+    void addRecord(int offset, int recordBytes) {
         endOffset = (long) offset + recordBytes;
         offsets.add(offset);
     }
@@ -69,8 +69,8 @@ final class Segment implements Closeable {
      * Returns a counter that changes before and after each truncation. Bytes read under one value are stale under
      * another.
      */
-    int cuts() {
-        return cuts.get();
+    int truncationEpoch() {
+        return truncationEpoch.get();
     }
 
     /** Durably removes all records after {@code lastIndexKept}. */
@@ -80,12 +80,12 @@ final class Segment implements Closeable {
             return;
         }
         long end = offsets.get(kept);
-        cuts.incrementAndGet();
+        truncationEpoch.incrementAndGet();
         offsets.truncate(kept);
         endOffset = end;
         file.setSize(end);
         file.sync();
-        cuts.incrementAndGet();
+        truncationEpoch.incrementAndGet();
     }
 
     @Override

@@ -32,17 +32,17 @@ import org.jspecify.annotations.Nullable;
 final class SegmentDirectory {
     private static final String FIRST = "first";
     private static final String LAST = "last";
-    private static final String UNFINISHED = "new.tmp";
+    private static final String TEMPORARY = "new.tmp";
 
     /** Gives steps of 4 MiB with the default segment size. */
-    private static final int REMOVED_PARTS = 16;
+    private static final int DELETE_STEPS = 16;
 
     private final FileSystem files;
     private final Path directory;
     private final StateFile first;
     private final StateFile last;
     private final LogOptions options;
-    private final SegmentPreparer preparer;
+    private final SegmentPreallocator preallocator;
     private final List<Segment> opened = new ArrayList<>();
     private long generation;
     private long firstIndex;
@@ -50,11 +50,11 @@ final class SegmentDirectory {
     /** The content of {@link #last}, or null if there is no such file. */
     private @Nullable SegmentHeader recordedLast;
 
-    SegmentDirectory(FileSystem files, Path directory, LogOptions options, SegmentPreparer preparer) {
+    SegmentDirectory(FileSystem files, Path directory, LogOptions options, SegmentPreallocator preallocator) {
         this.files = files;
         this.directory = directory;
         this.options = options;
-        this.preparer = preparer;
+        this.preallocator = preallocator;
         this.first = new StateFile(files, directory.resolve(FIRST), options.sync());
         this.last = new StateFile(files, directory.resolve(LAST), options.sync());
     }
@@ -78,7 +78,7 @@ final class SegmentDirectory {
             if (recordedLast != null && found.isEmpty()) {
                 throw new LogCorruptException(describe(FIRST), 0, "the file and all segments are missing");
             }
-            return List.of(openFresh(found));
+            return List.of(createLog(found));
         }
         ByteBuffer content = ByteBuffer.wrap(state);
         if (content.remaining() != 16) {
@@ -92,11 +92,11 @@ final class SegmentDirectory {
             if (segment.header.generation() == generation) {
                 current.add(segment);
             } else {
-                remove(segment);
+                delete(segment);
             }
         }
         while (current.size() > 1 && current.get(1).firstIndex() <= firstIndex) {
-            remove(current.removeFirst());
+            delete(current.removeFirst());
         }
         if (current.isEmpty() || current.getFirst().firstIndex() > firstIndex) {
             throw new LogCorruptException(describe(FIRST), 0, "the segment with entry " + firstIndex + " is missing");
@@ -149,17 +149,14 @@ final class SegmentDirectory {
         }
     }
 
-    private Segment openFresh(List<Segment> found) throws IOException {
-        for (Segment leftOver : found) {
-            if (leftOver.header.generation() != 0
-                    || leftOver.firstIndex() != 1
-                    || found.size() > 1
-                    || holdsRecord(leftOver)) {
+    private Segment createLog(List<Segment> found) throws IOException {
+        for (Segment stale : found) {
+            if (stale.header.generation() != 0 || stale.firstIndex() != 1 || found.size() > 1 || hasRecords(stale)) {
                 throw new LogCorruptException(describe(FIRST), 0, "the file is missing, but there are segments");
             }
         }
-        for (Segment leftOver : found) {
-            remove(leftOver);
+        for (Segment stale : found) {
+            delete(stale);
         }
         generation = 0;
         firstIndex = 1;
@@ -169,12 +166,12 @@ final class SegmentDirectory {
     }
 
     /** An interrupted creation leaves a segment with only zeros after its header. */
-    private static boolean holdsRecord(Segment segment) throws IOException {
-        ByteBuffer head = ByteBuffer.allocate(LogRecord.HEADER_BYTES);
-        segment.file.readFully(head, SegmentHeader.BYTES);
-        head.flip();
-        while (head.hasRemaining()) {
-            if (head.get() != 0) {
+    private static boolean hasRecords(Segment segment) throws IOException {
+        ByteBuffer bytes = ByteBuffer.allocate(LogRecord.HEADER_BYTES);
+        segment.file.readFully(bytes, SegmentHeader.BYTES);
+        bytes.flip();
+        while (bytes.hasRemaining()) {
+            if (bytes.get() != 0) {
                 return true;
             }
         }
@@ -216,35 +213,35 @@ final class SegmentDirectory {
     }
 
     /** Creates the successor of a segment of {@code previousBytes}. */
-    Segment next(long index, long previousBytes) throws IOException {
+    Segment createNext(long index, long previousBytes) throws IOException {
         return create(new SegmentHeader(generation, index), options.nextSegmentBytes(previousBytes));
     }
 
     /** Starts preallocating the successor of a segment of {@code previousBytes}. */
-    void prepareNext(long previousBytes) {
-        preparer.prepare(options.nextSegmentBytes(previousBytes));
+    void preallocateNext(long previousBytes) {
+        preallocator.start(options.nextSegmentBytes(previousBytes));
     }
 
     private Segment create(SegmentHeader header, int bytes) throws IOException {
         Path source;
         long limit;
-        if (preparer.isReady()) {
-            source = directory.resolve(SegmentPreparer.PREPARED);
+        if (preallocator.isReady()) {
+            source = directory.resolve(SegmentPreallocator.PREALLOCATED);
             try (FileHandle file = files.open(source, OpenMode.READ_WRITE)) {
                 limit = file.size();
                 files.writeWithRetry(file, header.encode(), 0);
                 file.sync();
             }
         } else {
-            source = directory.resolve(UNFINISHED);
+            source = directory.resolve(TEMPORARY);
             limit = bytes;
             // An arena frees the memory at once; an idle server may not run a GC for minutes.
             try (Arena memory = Arena.ofConfined();
                     FileHandle file = files.open(source, OpenMode.OVERWRITE)) {
-                int prepared = Math.min(bytes, LogOptions.FIRST_SEGMENT_BYTES);
+                int zeroedBytes = Math.min(bytes, LogOptions.FIRST_SEGMENT_BYTES);
                 files.writeWithRetry(
                         file,
-                        memory.allocate(prepared)
+                        memory.allocate(zeroedBytes)
                                 .asByteBuffer()
                                 .put(header.encode())
                                 .clear(),
@@ -259,7 +256,7 @@ final class SegmentDirectory {
     }
 
     /** Durably sets the first index. */
-    void moveFirst(long index) throws IOException {
+    void setFirstIndex(long index) throws IOException {
         firstIndex = index;
         writeFirst();
     }
@@ -282,17 +279,17 @@ final class SegmentDirectory {
      * Deletes an obsolete segment in steps, because freeing a whole file at once can stall the log's fsyncs for 100 ms.
      * The header stays until the end so that recovery can identify the file.
      */
-    void removeInParts(Segment segment) throws IOException {
-        long part = options.segmentBytes() / REMOVED_PARTS;
-        for (long size = segment.file.size() - part; size >= part; size -= part) {
+    void deleteGradually(Segment segment) throws IOException {
+        long stepBytes = options.segmentBytes() / DELETE_STEPS;
+        for (long size = segment.file.size() - stepBytes; size >= stepBytes; size -= stepBytes) {
             segment.file.setSize(size);
             segment.file.sync();
         }
-        remove(segment);
+        delete(segment);
     }
 
     /** Closes a segment and durably deletes its file. */
-    void remove(Segment segment) throws IOException {
+    void delete(Segment segment) throws IOException {
         segment.close();
         files.deleteIfExists(directory.resolve(segment.header.fileName()));
         files.syncDirectory(directory);

@@ -40,23 +40,23 @@ record SegmentHeader(long generation, long firstIndex) {
         return bytes.flip();
     }
 
-    static SegmentHeader read(FileHandle file, String describedName) throws IOException {
+    static SegmentHeader read(FileHandle file, String fileName) throws IOException {
         ByteBuffer bytes = ByteBuffer.allocate(BYTES);
         if (file.readFully(bytes, 0) < BYTES) {
-            throw new LogCorruptException(describedName, 0, "the file is shorter than its header");
+            throw new LogCorruptException(fileName, 0, "the file is shorter than its header");
         }
         bytes.flip();
         if (bytes.getLong() != MAGIC) {
-            throw new LogCorruptException(describedName, 0, "not a Raft log segment");
+            throw new LogCorruptException(fileName, 0, "not a Raft log segment");
         }
         int version = bytes.getInt();
         SegmentHeader header = new SegmentHeader(bytes.getLong(), bytes.getLong());
         if (bytes.getInt() != checksum(bytes.array()) || header.firstIndex < 1 || header.generation < 0) {
-            throw new LogCorruptException(describedName, 0, "bad segment header");
+            throw new LogCorruptException(fileName, 0, "bad segment header");
         }
         if (version != VERSION) {
             throw new IOException(
-                    describedName + " has format " + version + "; this version reads format " + VERSION + " only");
+                    fileName + " has format " + version + "; this version reads format " + VERSION + " only");
         }
         return header;
     }

@@ -28,16 +28,16 @@ import java.util.function.Consumer;
  */
 final class SegmentRecovery {
     private final Segment segment;
-    private final String describedName;
+    private final String fileName;
     private final Consumer<LogRecord> listener;
     private final Window window;
     private long previousTerm;
     private int previousGroup = SegmentHeader.BYTES;
 
-    SegmentRecovery(Segment segment, String describedName, long previousTerm, Consumer<LogRecord> listener)
+    SegmentRecovery(Segment segment, String fileName, long previousTerm, Consumer<LogRecord> listener)
             throws IOException {
         this.segment = segment;
-        this.describedName = describedName;
+        this.fileName = fileName;
         this.previousTerm = previousTerm;
         this.listener = listener;
         this.window = new Window(segment.file);
@@ -46,18 +46,18 @@ final class SegmentRecovery {
     /** Scans the segment and truncates a torn tail. Returns the term of the last record seen so far. */
     long recover(boolean isLast) throws IOException {
         long offset = SegmentHeader.BYTES;
-        for (int size = recordAt(offset); size > 0; size = recordAt(offset)) {
-            take(offset, size);
+        for (int size = recordSizeAt(offset); size > 0; size = recordSizeAt(offset)) {
+            acceptRecord(offset, size);
             offset += size;
         }
         if (!window.isZeroFrom(offset)) {
-            long proof = laterGroupBehind(offset);
-            if (proof >= 0 || !isLast) {
+            long laterRecord = findLaterGroup(offset);
+            if (laterRecord >= 0 || !isLast) {
                 throw new LogCorruptException(
-                        describedName,
+                        fileName,
                         offset,
                         "entry " + (segment.lastIndex() + 1) + " is damaged"
-                                + (proof >= 0 ? ", but a later one at offset " + proof + " is valid" : ""));
+                                + (laterRecord >= 0 ? ", but a later one at offset " + laterRecord + " is valid" : ""));
             }
             segment.file.setSize(offset);
             segment.file.sync();
@@ -65,53 +65,53 @@ final class SegmentRecovery {
         return previousTerm;
     }
 
-    private void take(long offset, int size) throws IOException {
+    private void acceptRecord(long offset, int size) throws IOException {
         ByteBuffer buffer = window.buffer();
-        int at = window.at(offset);
+        int indexOf = window.indexOf(offset);
         long expected = segment.lastIndex() + 1;
-        long index = LogRecord.indexAt(buffer, at);
-        long term = LogRecord.termAt(buffer, at);
-        int group = LogRecord.groupAt(buffer, at);
+        long index = LogRecord.indexAt(buffer, indexOf);
+        long term = LogRecord.termAt(buffer, indexOf);
+        int group = LogRecord.groupAt(buffer, indexOf);
         if (index != expected || term < previousTerm || (group != offset && group != previousGroup)) {
             throw new LogCorruptException(
-                    describedName,
-                    offset,
-                    "expected entry " + expected + ", found entry " + index + " of term " + term);
+                    fileName, offset, "expected entry " + expected + ", found entry " + index + " of term " + term);
         }
         previousTerm = term;
         previousGroup = group;
-        if (LogRecord.typeAt(buffer, at) != LogRecord.COMMAND) {
-            listener.accept(LogRecord.decode(buffer, at));
+        if (LogRecord.typeAt(buffer, indexOf) != LogRecord.COMMAND) {
+            listener.accept(LogRecord.decode(buffer, indexOf));
         }
-        segment.added((int) offset, size);
+        segment.addRecord((int) offset, size);
     }
 
     /** Returns the size of the valid record at {@code offset}, or 0 if there is none. */
-    private int recordAt(long offset) throws IOException {
-        if (!window.has(offset, LogRecord.HEADER_BYTES)) {
+    private int recordSizeAt(long offset) throws IOException {
+        if (!window.ensureAvailable(offset, LogRecord.HEADER_BYTES)) {
             return 0;
         }
-        int length = window.buffer().getInt(window.at(offset));
-        if (!LogRecord.isPossibleLength(length) || !window.has(offset, LogRecord.PREFIX_BYTES + length)) {
+        int length = window.buffer().getInt(window.indexOf(offset));
+        if (!LogRecord.isValidLength(length) || !window.ensureAvailable(offset, LogRecord.PREFIX_BYTES + length)) {
             return 0;
         }
-        return LogRecord.isWhole(window.buffer(), window.at(offset)) ? LogRecord.PREFIX_BYTES + length : 0;
+        return LogRecord.hasValidChecksum(window.buffer(), window.indexOf(offset))
+                ? LogRecord.PREFIX_BYTES + length
+                : 0;
     }
 
-    /** Returns the offset of a valid record whose group starts after {@code bad}, or -1. */
-    private long laterGroupBehind(long bad) throws IOException {
+    /** Returns the offset of a valid record whose group starts after {@code invalidOffset}, or -1. */
+    private long findLaterGroup(long invalidOffset) throws IOException {
         long lowest = segment.lastIndex() + 1;
-        long highest = lowest + (window.fileSize() - bad) / LogRecord.HEADER_BYTES;
-        for (long at = bad + 1; window.has(at, LogRecord.HEADER_BYTES); at++) {
+        long highest = lowest + (window.fileSize() - invalidOffset) / LogRecord.HEADER_BYTES;
+        for (long indexOf = invalidOffset + 1; window.ensureAvailable(indexOf, LogRecord.HEADER_BYTES); indexOf++) {
             ByteBuffer buffer = window.buffer();
-            int i = window.at(at);
+            int i = window.indexOf(indexOf);
             long index = LogRecord.indexAt(buffer, i);
             boolean candidate = index > lowest
                     && index <= highest
-                    && LogRecord.groupAt(buffer, i) > bad
-                    && LogRecord.groupAt(buffer, i) <= at;
-            if (candidate && recordAt(at) > 0) {
-                return at;
+                    && LogRecord.groupAt(buffer, i) > invalidOffset
+                    && LogRecord.groupAt(buffer, i) <= indexOf;
+            if (candidate && recordSizeAt(indexOf) > 0) {
+                return indexOf;
             }
         }
         return -1;
@@ -140,7 +140,7 @@ final class SegmentRecovery {
         }
 
         /** Loads {@code [offset, offset + bytes)} into the buffer. Returns false if the file is too short. */
-        boolean has(long offset, int bytes) throws IOException {
+        boolean ensureAvailable(long offset, int bytes) throws IOException {
             if (offset + bytes > fileSize) {
                 return false;
             }
@@ -155,19 +155,19 @@ final class SegmentRecovery {
         }
 
         /** Converts a file offset to an index into {@link #buffer}. */
-        int at(long offset) {
+        int indexOf(long offset) {
             return (int) (offset - start);
         }
 
         boolean isZeroFrom(long offset) throws IOException {
-            for (long at = offset; at < fileSize; ) {
-                has(at, 1);
-                int i = at(at);
+            for (long indexOf = offset; indexOf < fileSize; ) {
+                ensureAvailable(indexOf, 1);
+                int i = indexOf(indexOf);
                 int bytes = Math.min(ZEROS.limit(), buffer.limit() - i);
                 if (buffer.slice(i, bytes).mismatch(ZEROS.slice(0, bytes)) >= 0) {
                     return false;
                 }
-                at += bytes;
+                indexOf += bytes;
             }
             return true;
         }
@@ -177,10 +177,10 @@ final class SegmentRecovery {
                 buffer = ByteBuffer.allocateDirect(bytes + READ_BYTES);
             }
             buffer.clear();
-            int want = (int) Math.min(buffer.capacity(), fileSize - offset);
-            buffer.limit(want);
+            int expected = (int) Math.min(buffer.capacity(), fileSize - offset);
+            buffer.limit(expected);
             int read = file.readFully(buffer, offset);
-            if (read < want) {
+            if (read < expected) {
                 throw new IOException("file shrank while it was read");
             }
             buffer.flip();

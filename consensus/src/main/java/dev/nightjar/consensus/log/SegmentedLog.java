@@ -33,7 +33,7 @@ public final class SegmentedLog implements Closeable {
     private static final Logger LOG = LoggerFactory.getLogger(SegmentedLog.class);
 
     private final SegmentDirectory directory;
-    private final SegmentPreparer preparer;
+    private final SegmentPreallocator preallocator;
     private final GroupWriter writer;
     private final ReadAhead readAhead = new ReadAhead();
     private final Executor helper;
@@ -47,17 +47,17 @@ public final class SegmentedLog implements Closeable {
     private volatile @Nullable Throwable failure;
 
     /** The chain of background deletions. */
-    private CompletableFuture<Void> removing = CompletableFuture.completedFuture(null);
+    private CompletableFuture<Void> deletions = CompletableFuture.completedFuture(null);
 
     private SegmentedLog(
             FileSystem files,
             SegmentDirectory directory,
-            SegmentPreparer preparer,
+            SegmentPreallocator preallocator,
             LogOptions options,
             List<Segment> recovered,
             long lastTerm) {
         this.directory = directory;
-        this.preparer = preparer;
+        this.preallocator = preallocator;
         this.writer = new GroupWriter(files, options);
         this.helper = options.helper();
         this.segments = recovered.toArray(new Segment[0]);
@@ -74,17 +74,17 @@ public final class SegmentedLog implements Closeable {
      */
     public static SegmentedLog open(FileSystem files, Path path, LogOptions options, Consumer<LogRecord> listener)
             throws IOException {
-        SegmentPreparer preparer = new SegmentPreparer(files, path, options.helper());
-        SegmentDirectory directory = new SegmentDirectory(files, path, options, preparer);
+        SegmentPreallocator preallocator = new SegmentPreallocator(files, path, options.helper());
+        SegmentDirectory directory = new SegmentDirectory(files, path, options, preallocator);
         boolean opened = false;
         try {
             List<Segment> all = directory.open();
             long lastTerm = recover(all, directory, listener);
             opened = true;
-            return new SegmentedLog(files, directory, preparer, options, all, lastTerm);
+            return new SegmentedLog(files, directory, preallocator, options, all, lastTerm);
         } finally {
             if (!opened) {
-                preparer.close();
+                preallocator.close();
                 directory.closeOpened();
             }
         }
@@ -172,7 +172,7 @@ public final class SegmentedLog implements Closeable {
      * log rejects further changes.
      */
     public void append(List<LogRecord> entries) throws IOException {
-        change(() -> {
+        mutate(() -> {
             Segment tail = tail();
             long next = tail.lastIndex() + 1;
             directory.recordLast(tail);
@@ -181,7 +181,7 @@ public final class SegmentedLog implements Closeable {
                 if (entry.index() != next++) {
                     throw new IllegalArgumentException("expected entry " + (next - 1) + ", got " + entry.index());
                 }
-                if (!tail.hasRoom(
+                if (!tail.fits(
                         writer.position(), LogRecord.sizeOf(entry.payload().remaining()))) {
                     writer.finish(tail);
                     tail = roll(tail);
@@ -195,13 +195,13 @@ public final class SegmentedLog implements Closeable {
                 lastTerm = entries.getLast().term();
             }
             if (tail.endOffset() > tail.limitBytes() / 2) {
-                directory.prepareNext(tail.limitBytes());
+                directory.preallocateNext(tail.limitBytes());
             }
         });
     }
 
     private Segment roll(Segment full) throws IOException {
-        Segment next = directory.next(full.lastIndex() + 1, full.limitBytes());
+        Segment next = directory.createNext(full.lastIndex() + 1, full.limitBytes());
         Segment[] old = segments;
         Segment[] all = Arrays.copyOf(old, old.length + 1);
         all[old.length] = next;
@@ -220,7 +220,7 @@ public final class SegmentedLog implements Closeable {
             reset(index);
             return;
         }
-        change(() -> {
+        mutate(() -> {
             if (index <= firstIndex) {
                 return;
             }
@@ -230,15 +230,15 @@ public final class SegmentedLog implements Closeable {
                 // Otherwise the segment would hold its space until the next append, which a full disk may never allow.
                 roll(tail);
             }
-            directory.moveFirst(index);
+            directory.setFirstIndex(index);
             List<Segment> kept = new ArrayList<>(List.of(segments));
-            List<Segment> gone = new ArrayList<>();
+            List<Segment> obsolete = new ArrayList<>();
             while (kept.size() > 1 && kept.get(1).firstIndex() <= (emptied ? index : firstIndex)) {
-                gone.add(kept.removeFirst());
+                obsolete.add(kept.removeFirst());
             }
             firstIndex = index;
             segments = kept.toArray(new Segment[0]);
-            removeLater(gone);
+            deleteInBackground(obsolete);
         });
     }
 
@@ -247,14 +247,14 @@ public final class SegmentedLog implements Closeable {
         if (index < firstIndex - 1) {
             throw new IllegalArgumentException("cannot keep entry " + index + " of a log that starts at " + firstIndex);
         }
-        change(() -> {
+        mutate(() -> {
             List<Segment> kept = new ArrayList<>(List.of(segments));
             while (kept.size() > 1 && kept.getLast().firstIndex() > index) {
                 Segment removed = kept.removeLast();
                 directory.recordLast(kept.getLast());
                 segments = kept.toArray(new Segment[0]);
-                readAhead.forget(removed);
-                directory.remove(removed);
+                readAhead.evict(removed);
+                directory.delete(removed);
             }
             kept.getLast().truncateSuffix(index);
         });
@@ -262,25 +262,25 @@ public final class SegmentedLog implements Closeable {
 
     /** Durably removes all entries. The next entry is {@code index}. */
     public void reset(long index) throws IOException {
-        change(() -> {
+        mutate(() -> {
             Segment[] old = segments;
             Segment fresh = directory.reset(index);
             segments = new Segment[] {fresh};
             firstIndex = index;
-            removeLater(List.of(old));
+            deleteInBackground(List.of(old));
         });
     }
 
     /**
      * Deletes obsolete segments in the background, oldest first. After a crash, the next start deletes the remainder.
      */
-    private void removeLater(List<Segment> gone) {
-        removing = removing.thenRunAsync(
+    private void deleteInBackground(List<Segment> obsolete) {
+        deletions = deletions.thenRunAsync(
                 () -> {
                     try {
-                        for (Segment segment : gone) {
-                            readAhead.forget(segment);
-                            directory.removeInParts(segment);
+                        for (Segment segment : obsolete) {
+                            readAhead.evict(segment);
+                            directory.deleteGradually(segment);
                         }
                     } catch (IOException e) {
                         LOG.warn("failed to delete an obsolete log segment: {}", e.toString());
@@ -294,27 +294,27 @@ public final class SegmentedLog implements Closeable {
         return all[all.length - 1];
     }
 
-    private void change(Change change) throws IOException {
+    private void mutate(Mutation mutate) throws IOException {
         Throwable earlier = failure;
         if (earlier != null) {
             throw new IOException("the log has already failed", earlier);
         }
         try {
-            change.run();
+            mutate.run();
         } catch (IOException | RuntimeException | Error e) {
             failure = e;
             throw e;
         }
     }
 
-    private interface Change {
+    private interface Mutation {
         void run() throws IOException;
     }
 
     @Override
     public void close() throws IOException {
-        preparer.close();
-        removing.join();
+        preallocator.close();
+        deletions.join();
         for (Segment segment : segments) {
             segment.close();
         }

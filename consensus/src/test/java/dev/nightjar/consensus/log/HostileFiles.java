@@ -71,13 +71,13 @@ public final class HostileFiles implements FileSystem {
     }
 
     /** Injects a fault into a step, counted from 0. */
-    public synchronized void failAt(int step, Fault what) {
+    public synchronized void failAt(int step, Fault kind) {
         faultStep = step;
-        fault = what;
+        fault = kind;
     }
 
-    public synchronized void failNext(Fault what) {
-        failAt(steps, what);
+    public synchronized void failNext(Fault kind) {
+        failAt(steps, kind);
     }
 
     public synchronized byte[] content(String name) throws IOException {
@@ -128,18 +128,18 @@ public final class HostileFiles implements FileSystem {
         if (crashed) {
             throw new IOException("power is off");
         }
-        boolean wrong = steps++ == faultStep;
-        if (wrong && fault == Fault.CRASH) {
+        boolean faulty = steps++ == faultStep;
+        if (faulty && fault == Fault.CRASH) {
             crashed = true;
             throw new IOException("power lost");
         }
-        if (wrong && fault == Fault.ERROR) {
+        if (faulty && fault == Fault.ERROR) {
             throw new IOException("no space left on device");
         }
-        return wrong;
+        return faulty;
     }
 
-    private void wholeStep() throws IOException {
+    private void atomicStep() throws IOException {
         if (step()) {
             throw new IOException("input/output error");
         }
@@ -159,8 +159,8 @@ public final class HostileFiles implements FileSystem {
     }
 
     /** Waits until the file names match. Relies on the test's timeout. */
-    public synchronized void awaitNames(Predicate<List<String>> wanted) throws InterruptedException {
-        while (!wanted.test(list())) {
+    public synchronized void awaitNames(Predicate<List<String>> condition) throws InterruptedException {
+        while (!condition.test(list())) {
             wait(1000);
         }
     }
@@ -183,7 +183,7 @@ public final class HostileFiles implements FileSystem {
     @Override
     public synchronized FileHandle open(Path path, OpenMode mode) throws IOException {
         if (mode.creates()) {
-            wholeStep();
+            atomicStep();
             names.put(name(path), new Inode());
             namesChanged();
         }
@@ -192,7 +192,7 @@ public final class HostileFiles implements FileSystem {
 
     @Override
     public synchronized void rename(Path source, Path target) throws IOException {
-        wholeStep();
+        atomicStep();
         Inode inode = inode(name(source));
         names.remove(name(source));
         names.put(name(target), inode);
@@ -201,14 +201,14 @@ public final class HostileFiles implements FileSystem {
 
     @Override
     public synchronized void delete(Path path) throws IOException {
-        wholeStep();
+        atomicStep();
         names.remove(name(path));
         namesChanged();
     }
 
     @Override
     public synchronized void syncDirectory(Path directory) throws IOException {
-        wholeStep();
+        atomicStep();
         durableNames.clear();
         durableNames.putAll(names);
         nameSteps.clear();
@@ -242,12 +242,12 @@ public final class HostileFiles implements FileSystem {
         byte[] afterPowerCut(Random random) {
             int size = random.nextBoolean() ? current.length : durable.length;
             byte[] after = new byte[size];
-            for (int at = 0; at < size; at += SECTOR_BYTES) {
-                int end = Math.min(size, at + SECTOR_BYTES);
-                boolean cutAway = size > current.length && end > current.length;
-                byte[] from = cutAway || random.nextBoolean() ? durable : current;
-                if (at < from.length) {
-                    System.arraycopy(from, at, after, at, Math.min(end, from.length) - at);
+            for (int pos = 0; pos < size; pos += SECTOR_BYTES) {
+                int end = Math.min(size, pos + SECTOR_BYTES);
+                boolean truncated = size > current.length && end > current.length;
+                byte[] from = truncated || random.nextBoolean() ? durable : current;
+                if (pos < from.length) {
+                    System.arraycopy(from, pos, after, pos, Math.min(end, from.length) - pos);
                 }
             }
             return after;
@@ -286,14 +286,14 @@ public final class HostileFiles implements FileSystem {
         @Override
         public int write(ByteBuffer source, long position) throws IOException {
             synchronized (HostileFiles.this) {
-                boolean half = step();
-                int n = half ? source.remaining() / 2 : source.remaining();
+                boolean shortWrite = step();
+                int n = shortWrite ? source.remaining() / 2 : source.remaining();
                 int end = (int) position + n;
                 if (end > inode().current.length) {
                     inode().current = Arrays.copyOf(inode().current, end);
                 }
                 source.get(inode().current, (int) position, n);
-                if (half) {
+                if (shortWrite) {
                     throw new IOException("no space left on device");
                 }
                 return n;
@@ -303,7 +303,7 @@ public final class HostileFiles implements FileSystem {
         @Override
         public void sync() throws IOException {
             synchronized (HostileFiles.this) {
-                wholeStep();
+                atomicStep();
                 inode().durable = inode().current.clone();
                 syncs++;
             }
@@ -319,7 +319,7 @@ public final class HostileFiles implements FileSystem {
         @Override
         public void setSize(long size) throws IOException {
             synchronized (HostileFiles.this) {
-                wholeStep();
+                atomicStep();
                 if (size < inode().current.length) {
                     inode().current = Arrays.copyOf(inode().current, (int) size);
                 }

@@ -37,65 +37,65 @@ class LogCrashTest {
         long seed = Long.getLong("nightjar.seed", System.nanoTime());
         try {
             for (int i = 0; i < HISTORIES; i++) {
-                cutEverywhere(seed + i);
+                crashAtEveryStep(seed + i);
             }
         } catch (AssertionError | IOException e) {
             throw new AssertionError("replay with -Dnightjar.seed=" + seed, e);
         }
     }
 
-    private static void cutEverywhere(long seed) throws IOException {
-        HostileFiles whole = new HostileFiles();
-        run(whole, new Random(seed), new Model());
-        int steps = whole.steps();
+    private static void crashAtEveryStep(long seed) throws IOException {
+        HostileFiles faultFree = new HostileFiles();
+        run(faultFree, new Random(seed), new Model());
+        int steps = faultFree.steps();
         assertThat(steps).isGreaterThan(OPERATIONS);
         for (int step = 0; step < steps; step++) {
             HostileFiles files = new HostileFiles();
             files.failAt(step, HostileFiles.Fault.CRASH);
             Model model = new Model();
-            Operation underWay = run(files, new Random(seed), model);
+            Operation inFlight = run(files, new Random(seed), model);
             HostileFiles after = files.afterPowerCut(new Random(seed * 31 + step));
-            checkTwice(after, model, underWay, seed * 17 + step);
+            checkTwice(after, model, inFlight, seed * 17 + step);
         }
     }
 
     /** Injects a second power loss during recovery, then recovers again. */
-    private static void checkTwice(HostileFiles after, Model model, Operation underWay, long seed) throws IOException {
+    private static void checkTwice(HostileFiles after, Model model, Operation inFlight, long seed) throws IOException {
         HostileFiles again = after.afterKill();
         again.failAt((int) Math.floorMod(seed, 4L), HostileFiles.Fault.CRASH);
-        try (SegmentedLog log = Logs.open(again)) {
-            check(log, model, underWay);
+        try (SegmentedLog log = TestLogs.open(again)) {
+            check(log, model, inFlight);
         } catch (IOException powerCut) {
             assertThat(powerCut).hasMessageContaining("power");
         }
         again = again.afterPowerCut(new Random(seed));
-        try (SegmentedLog log = Logs.open(again)) {
-            check(log, model, underWay);
+        try (SegmentedLog log = TestLogs.open(again)) {
+            check(log, model, inFlight);
             long next = log.lastIndex() + 1;
-            log.append(Logs.group(next, 3, model.term + 1));
+            log.append(TestLogs.group(next, 3, model.term + 1));
         }
     }
 
-    private static void check(SegmentedLog log, Model model, Operation underWay) throws IOException {
+    private static void check(SegmentedLog log, Model model, Operation inFlight) throws IOException {
         List<Long> firsts = new ArrayList<>(List.of(model.first));
         long lowestLast = model.last();
         long highestLast = model.last();
-        boolean mayBeEmptyAtFirst = false;
-        switch (underWay) {
+        boolean canBeEmpty = false;
+        switch (inFlight) {
             case Operation.None() -> {}
             case Operation.Append(int count) -> highestLast += count;
             case Operation.TruncateSuffix(long index) -> lowestLast = index;
             case Operation.TruncatePrefix(long index) -> {
                 firsts.add(index);
-                mayBeEmptyAtFirst = index > model.last() + 1;
+                canBeEmpty = index > model.last() + 1;
             }
             case Operation.Reset(long index) -> {
                 firsts.add(index);
-                mayBeEmptyAtFirst = true;
+                canBeEmpty = true;
             }
         }
         assertThat(log.firstIndex()).isIn(firsts);
-        if (mayBeEmptyAtFirst && log.firstIndex() == firsts.getLast() && log.lastIndex() == log.firstIndex() - 1) {
+        if (canBeEmpty && log.firstIndex() == firsts.getLast() && log.lastIndex() == log.firstIndex() - 1) {
             return;
         }
         assertThat(log.lastIndex()).isBetween(lowestLast, highestLast);
@@ -104,24 +104,24 @@ class LogCrashTest {
             assertThat(entry).isNotNull();
             if (entry != null) {
                 assertThat(entry.term()).isEqualTo(model.terms.getOrDefault(index, model.term));
-                assertThat(Logs.text(entry)).isEqualTo(Logs.payload(index, entry.term()));
+                assertThat(TestLogs.text(entry)).isEqualTo(TestLogs.payload(index, entry.term()));
             }
         }
     }
 
     /** Runs random operations and returns the one that power loss interrupted. */
     private static Operation run(HostileFiles files, Random random, Model model) {
-        Operation underWay = new Operation.None();
-        try (SegmentedLog log = Logs.open(files)) {
+        Operation inFlight = new Operation.None();
+        try (SegmentedLog log = TestLogs.open(files)) {
             for (int i = 0; i < OPERATIONS; i++) {
-                underWay = choose(random, model);
-                apply(log, model, underWay);
-                underWay = new Operation.None();
+                inFlight = choose(random, model);
+                apply(log, model, inFlight);
+                inFlight = new Operation.None();
             }
         } catch (IOException powerCut) {
             assertThat(powerCut).hasMessageContaining("power");
         }
-        return underWay;
+        return inFlight;
     }
 
     private static Operation choose(Random random, Model model) {
@@ -143,7 +143,7 @@ class LogCrashTest {
             case Operation.None() -> {}
             case Operation.Append(int count) -> {
                 long next = model.last() + 1;
-                log.append(Logs.group(next, count, model.term));
+                log.append(TestLogs.group(next, count, model.term));
                 for (long index = next; index < next + count; index++) {
                     model.terms.put(index, model.term);
                 }

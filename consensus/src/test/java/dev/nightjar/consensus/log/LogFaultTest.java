@@ -25,17 +25,17 @@ class LogFaultTest {
     @ParameterizedTest
     @EnumSource(HostileFiles.Fault.class)
     void io_error_fails_the_log_and_keeps_acknowledged_entries(HostileFiles.Fault fault) throws Exception {
-        HostileFiles whole = new HostileFiles();
-        fill(whole);
+        HostileFiles faultFree = new HostileFiles();
+        fill(faultFree);
         boolean failedOnce = false;
-        for (int step = 0; step < whole.steps(); step++) {
+        for (int step = 0; step < faultFree.steps(); step++) {
             HostileFiles files = new HostileFiles();
             files.failAt(step, fault);
-            long promised = fill(files);
-            failedOnce |= promised < 200;
-            try (SegmentedLog log = Logs.open(files.afterPowerCut(new Random(step)))) {
-                assertThat(log.lastIndex()).isBetween(promised, promised + 4);
-                Logs.assertHolds(log, 1, log.lastIndex());
+            long acknowledged = fill(files);
+            failedOnce |= acknowledged < 200;
+            try (SegmentedLog log = TestLogs.open(files.afterPowerCut(new Random(step)))) {
+                assertThat(log.lastIndex()).isBetween(acknowledged, acknowledged + 4);
+                TestLogs.assertContains(log, 1, log.lastIndex());
             }
         }
         assertThat(failedOnce).isTrue();
@@ -43,69 +43,70 @@ class LogFaultTest {
 
     /** Appends 50 groups of four entries, stopping at a failure. Returns the last acknowledged index. */
     private static long fill(HostileFiles files) throws IOException {
-        long promised = 0;
+        long acknowledged = 0;
         SegmentedLog log;
         try {
-            log = Logs.open(files);
+            log = TestLogs.open(files);
         } catch (IOException e) {
-            return promised;
+            return acknowledged;
         }
         try {
-            while (promised < 200) {
-                log.append(Logs.group(promised + 1, 4, 1));
-                promised += 4;
+            while (acknowledged < 200) {
+                log.append(TestLogs.group(acknowledged + 1, 4, 1));
+                acknowledged += 4;
             }
         } catch (IOException e) {
-            long next = promised + 1;
-            assertThatThrownBy(() -> log.append(Logs.group(next, 4, 1)))
+            long next = acknowledged + 1;
+            assertThatThrownBy(() -> log.append(TestLogs.group(next, 4, 1)))
                     .isInstanceOf(IOException.class)
                     .hasMessage("the log has already failed");
             assertThatThrownBy(() -> log.truncateSuffix(0)).hasMessage("the log has already failed");
             assertThatThrownBy(() -> log.truncatePrefix(1)).hasMessage("the log has already failed");
             assertThatThrownBy(() -> log.reset(1)).hasMessage("the log has already failed");
-            assertThat(log.lastIndex()).isBetween(promised, promised + 4);
+            assertThat(log.lastIndex()).isBetween(acknowledged, acknowledged + 4);
         } finally {
             log.close();
         }
-        return promised;
+        return acknowledged;
     }
 
     @Test
     void failed_preallocation_does_not_fail_the_log() throws Exception {
         HostileFiles files = new HostileFiles();
-        HelperDiskFull full = new HelperDiskFull(files);
-        try (SegmentedLog log = Logs.open(full)) {
+        FailingPreallocation full = new FailingPreallocation(files);
+        try (SegmentedLog log = TestLogs.open(full)) {
             for (int i = 0; i < 100; i++) {
-                log.append(Logs.group(1 + 4L * i, 4, 1));
+                log.append(TestLogs.group(1 + 4L * i, 4, 1));
             }
-            Logs.assertHolds(log, 1, 400);
+            TestLogs.assertContains(log, 1, 400);
         }
-        assertThat(full.refused).isPositive();
-        try (SegmentedLog log = Logs.open(files)) {
-            Logs.assertHolds(log, 1, 400);
+        assertThat(full.rejected).isPositive();
+        try (SegmentedLog log = TestLogs.open(files)) {
+            TestLogs.assertContains(log, 1, 400);
         }
     }
 
     @Test
     void log_without_fsync_never_syncs_appends_and_survives_a_kill() throws Exception {
         HostileFiles files = new HostileFiles();
-        LogOptions options = new LogOptions(Logs.SEGMENT_BYTES, false, System::nanoTime, LogObserver.NONE, task -> {});
-        try (SegmentedLog log = SegmentedLog.open(files, Logs.DIRECTORY, options, entry -> {})) {
-            log.append(Logs.group(1, 4, 1));
+        LogOptions options =
+                new LogOptions(TestLogs.SEGMENT_BYTES, false, System::nanoTime, LogObserver.NONE, task -> {});
+        try (SegmentedLog log = SegmentedLog.open(files, TestLogs.DIRECTORY, options, entry -> {})) {
+            log.append(TestLogs.group(1, 4, 1));
             long syncs = files.syncs();
             for (int i = 1; i < 5; i++) {
-                log.append(Logs.group(1 + 4L * i, 4, 1));
+                log.append(TestLogs.group(1 + 4L * i, 4, 1));
             }
             assertThat(files.syncs()).isEqualTo(syncs);
-            try (SegmentedLog after = Logs.open(files.afterKill())) {
-                Logs.assertHolds(after, 1, 20);
+            try (SegmentedLog after = TestLogs.open(files.afterKill())) {
+                TestLogs.assertContains(after, 1, 20);
             }
         }
     }
 
     @Test
     void oversized_state_file_content_is_rejected() throws Exception {
-        StateFile file = new StateFile(new HostileFiles(), Logs.DIRECTORY.resolve("state"), true);
+        StateFile file = new StateFile(new HostileFiles(), TestLogs.DIRECTORY.resolve("state"), true);
         file.write(new byte[StateFile.MAX_CONTENT_BYTES]);
         assertThat(file.read()).hasSize(StateFile.MAX_CONTENT_BYTES);
         assertThatThrownBy(() -> file.write(new byte[StateFile.MAX_CONTENT_BYTES + 1]))
@@ -115,35 +116,35 @@ class LogFaultTest {
     @Test
     void invalid_record_length_causes_no_allocation() throws Exception {
         HostileFiles files = new HostileFiles();
-        try (SegmentedLog log = Logs.open(files)) {
-            log.append(Logs.group(1, 2, 1));
+        try (SegmentedLog log = TestLogs.open(files)) {
+            log.append(TestLogs.group(1, 2, 1));
         }
-        String segment = Logs.lastSegment(files);
+        String segment = TestLogs.lastSegment(files);
         for (int length : new int[] {Integer.MAX_VALUE, Integer.MIN_VALUE, -1, 1, 20, LogRecord.MAX_PAYLOAD_BYTES}) {
             HostileFiles damaged = files.afterKill();
             byte[] content = files.content(segment);
             ByteBuffer.wrap(content).putInt(SegmentHeader.BYTES, length);
             damaged.damage(segment, content);
-            try (SegmentedLog log = Logs.open(damaged)) {
-                Logs.assertHolds(log, 1, 0);
+            try (SegmentedLog log = TestLogs.open(damaged)) {
+                TestLogs.assertContains(log, 1, 0);
             }
         }
-        assertThat(LogRecord.isPossibleLength(LogRecord.MAX_PAYLOAD_BYTES + LogRecord.HEADER_BYTES))
+        assertThat(LogRecord.isValidLength(LogRecord.MAX_PAYLOAD_BYTES + LogRecord.HEADER_BYTES))
                 .isFalse();
     }
 
     /** A disk that has no space for the preallocated segment. */
-    private static final class HelperDiskFull extends ForwardingFileSystem {
-        private int refused;
+    private static final class FailingPreallocation extends ForwardingFileSystem {
+        private int rejected;
 
-        HelperDiskFull(FileSystem delegate) {
+        FailingPreallocation(FileSystem delegate) {
             super(delegate);
         }
 
         @Override
         public FileHandle open(Path path, OpenMode mode) throws IOException {
-            if (mode.creates() && String.valueOf(path.getFileName()).startsWith(SegmentPreparer.PREPARED)) {
-                refused++;
+            if (mode.creates() && String.valueOf(path.getFileName()).startsWith(SegmentPreallocator.PREALLOCATED)) {
+                rejected++;
                 throw new IOException("no space left on device");
             }
             return super.open(path, mode);

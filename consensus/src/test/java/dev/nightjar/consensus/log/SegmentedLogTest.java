@@ -22,27 +22,27 @@ class SegmentedLogTest {
 
     @Test
     void new_log_is_empty_and_starts_at_index_one() throws Exception {
-        try (SegmentedLog log = Logs.open(files)) {
-            Logs.assertHolds(log, 1, 0);
+        try (SegmentedLog log = TestLogs.open(files)) {
+            TestLogs.assertContains(log, 1, 0);
         }
-        try (SegmentedLog log = Logs.open(files)) {
-            Logs.assertHolds(log, 1, 0);
+        try (SegmentedLog log = TestLogs.open(files)) {
+            TestLogs.assertContains(log, 1, 0);
         }
     }
 
     @Test
     void entries_survive_a_restart_across_segments() throws Exception {
-        try (SegmentedLog log = Logs.open(files)) {
+        try (SegmentedLog log = TestLogs.open(files)) {
             for (int i = 0; i < 100; i++) {
-                log.append(Logs.group(1 + 3L * i, 3, 1 + i / 10));
+                log.append(TestLogs.group(1 + 3L * i, 3, 1 + i / 10));
             }
-            Logs.assertHolds(log, 1, 300);
+            TestLogs.assertContains(log, 1, 300);
         }
         assertThat(files.list()).filteredOn(SegmentHeader::isSegmentName).hasSizeGreaterThan(3);
-        try (SegmentedLog log = Logs.open(files)) {
-            Logs.assertHolds(log, 1, 300);
-            log.append(Logs.group(301, 1, 20));
-            Logs.assertHolds(log, 1, 301);
+        try (SegmentedLog log = TestLogs.open(files)) {
+            TestLogs.assertContains(log, 1, 300);
+            log.append(TestLogs.group(301, 1, 20));
+            TestLogs.assertContains(log, 1, 301);
         }
     }
 
@@ -50,13 +50,13 @@ class SegmentedLogTest {
     void group_larger_than_buffer_and_segment_is_durable() throws Exception {
         byte[] large = new byte[3 << 20];
         new Random(1).nextBytes(large);
-        try (SegmentedLog log = Logs.open(files)) {
+        try (SegmentedLog log = TestLogs.open(files)) {
             log.append(List.of(
-                    Logs.entry(1, 1, "small"),
+                    TestLogs.entry(1, 1, "small"),
                     new LogRecord(2, 1, LogRecord.COMMAND, ByteBuffer.wrap(large)),
-                    Logs.entry(3, 1, "small")));
+                    TestLogs.entry(3, 1, "small")));
         }
-        try (SegmentedLog log = Logs.open(files.afterPowerCut(new Random(2)))) {
+        try (SegmentedLog log = TestLogs.open(files.afterPowerCut(new Random(2)))) {
             assertThat(log.lastIndex()).isEqualTo(3);
             LogRecord entry = log.read(2);
             assertThat(entry == null ? null : entry.payload()).isEqualTo(ByteBuffer.wrap(large));
@@ -65,7 +65,7 @@ class SegmentedLogTest {
 
     @Test
     void oversized_entry_is_rejected() throws Exception {
-        try (SegmentedLog log = Logs.open(files)) {
+        try (SegmentedLog log = TestLogs.open(files)) {
             ByteBuffer huge = ByteBuffer.allocate(LogRecord.MAX_PAYLOAD_BYTES + 1);
             assertThatThrownBy(() -> log.append(List.of(new LogRecord(1, 1, LogRecord.COMMAND, huge))))
                     .isInstanceOf(IllegalArgumentException.class);
@@ -74,127 +74,127 @@ class SegmentedLogTest {
 
     @Test
     void open_reports_entries_that_are_not_commands() throws Exception {
-        try (SegmentedLog log = Logs.open(files)) {
-            log.append(Logs.group(1, 4, 1));
+        try (SegmentedLog log = TestLogs.open(files)) {
+            log.append(TestLogs.group(1, 4, 1));
             log.append(List.of(new LogRecord(5, 1, (byte) 2, ByteBuffer.wrap(new byte[] {7}))));
-            log.append(Logs.group(6, 4, 1));
+            log.append(TestLogs.group(6, 4, 1));
         }
-        List<Long> shown = new ArrayList<>();
-        SegmentedLog.open(files, Logs.DIRECTORY, Logs.options(), entry -> shown.add(entry.index()))
+        List<Long> reported = new ArrayList<>();
+        SegmentedLog.open(files, TestLogs.DIRECTORY, TestLogs.options(), entry -> reported.add(entry.index()))
                 .close();
-        assertThat(shown).containsExactly(5L);
+        assertThat(reported).containsExactly(5L);
     }
 
     @Test
     void suffix_truncation_is_durable() throws Exception {
-        try (SegmentedLog log = Logs.open(files)) {
+        try (SegmentedLog log = TestLogs.open(files)) {
             for (int i = 0; i < 50; i++) {
-                log.append(Logs.group(1 + 4L * i, 4, 1));
+                log.append(TestLogs.group(1 + 4L * i, 4, 1));
             }
             log.truncateSuffix(54);
-            Logs.assertHolds(log, 1, 54);
+            TestLogs.assertContains(log, 1, 54);
         }
         HostileFiles after = files.afterPowerCut(new Random(3));
-        try (SegmentedLog log = Logs.open(after)) {
-            Logs.assertHolds(log, 1, 54);
-            log.append(Logs.group(55, 10, 2));
+        try (SegmentedLog log = TestLogs.open(after)) {
+            TestLogs.assertContains(log, 1, 54);
+            log.append(TestLogs.group(55, 10, 2));
             log.truncateSuffix(0);
-            Logs.assertHolds(log, 1, 0);
-            log.append(Logs.group(1, 2, 3));
+            TestLogs.assertContains(log, 1, 0);
+            log.append(TestLogs.group(1, 2, 3));
         }
-        try (SegmentedLog log = Logs.open(after)) {
-            Logs.assertHolds(log, 1, 2);
+        try (SegmentedLog log = TestLogs.open(after)) {
+            TestLogs.assertContains(log, 1, 2);
         }
     }
 
     @Test
     void prefix_truncation_is_durable_and_restart_deletes_obsolete_segments() throws Exception {
-        try (SegmentedLog log = Logs.open(files)) {
+        try (SegmentedLog log = TestLogs.open(files)) {
             for (int i = 0; i < 100; i++) {
-                log.append(Logs.group(1 + 4L * i, 4, 1));
+                log.append(TestLogs.group(1 + 4L * i, 4, 1));
             }
             log.truncatePrefix(203);
-            Logs.assertHolds(log, 203, 400);
+            TestLogs.assertContains(log, 203, 400);
         }
         long before = segments(files);
-        try (SegmentedLog log = Logs.open(files.afterPowerCut(new Random(4)))) {
-            Logs.assertHolds(log, 203, 400);
+        try (SegmentedLog log = TestLogs.open(files.afterPowerCut(new Random(4)))) {
+            TestLogs.assertContains(log, 203, 400);
         }
-        Logs.open(files).close();
+        TestLogs.open(files).close();
         assertThat(segments(files)).isLessThan(before);
     }
 
     @Test
     void large_last_segment_is_deleted_when_all_its_entries_are_truncated() throws Exception {
         ByteBuffer large = ByteBuffer.allocate(LogOptions.FIRST_SEGMENT_BYTES);
-        try (SegmentedLog log = Logs.open(files)) {
+        try (SegmentedLog log = TestLogs.open(files)) {
             log.append(List.of(new LogRecord(1, 1, LogRecord.COMMAND, large)));
-            String full = Logs.lastSegment(files);
+            String full = TestLogs.lastSegment(files);
             log.truncatePrefix(2);
             assertThat(files.list()).doesNotContain(full);
-            log.append(Logs.group(2, 3, 1));
+            log.append(TestLogs.group(2, 3, 1));
             log.truncatePrefix(3);
-            Logs.assertHolds(log, 3, 4);
+            TestLogs.assertContains(log, 3, 4);
         }
-        try (SegmentedLog log = Logs.open(files.afterPowerCut(new Random(5)))) {
-            Logs.assertHolds(log, 3, 4);
+        try (SegmentedLog log = TestLogs.open(files.afterPowerCut(new Random(5)))) {
+            TestLogs.assertContains(log, 3, 4);
         }
     }
 
     @Test
     void truncated_entries_stay_readable_until_the_next_prefix_truncation() throws Exception {
-        try (SegmentedLog log = Logs.open(files)) {
+        try (SegmentedLog log = TestLogs.open(files)) {
             for (int i = 0; i < 100; i++) {
-                log.append(Logs.group(1 + 4L * i, 4, 1));
+                log.append(TestLogs.group(1 + 4L * i, 4, 1));
             }
             long before = segments(files);
             log.truncatePrefix(300);
             assertThat(segments(files)).isEqualTo(before);
             LogRecord entry = log.read(1);
-            assertThat(entry == null ? "" : Logs.text(entry)).isEqualTo(Logs.payload(1, 1));
+            assertThat(entry == null ? "" : TestLogs.text(entry)).isEqualTo(TestLogs.payload(1, 1));
             log.truncatePrefix(301);
             assertThat(segments(files)).isLessThan(before);
             assertThat(log.read(1)).isNull();
-            Logs.assertHolds(log, 301, 400);
+            TestLogs.assertContains(log, 301, 400);
         }
     }
 
     @Test
     void prefix_truncation_past_the_end_resets_the_log() throws Exception {
-        try (SegmentedLog log = Logs.open(files)) {
-            log.append(Logs.group(1, 10, 1));
+        try (SegmentedLog log = TestLogs.open(files)) {
+            log.append(TestLogs.group(1, 10, 1));
             log.truncatePrefix(1000);
-            Logs.assertHolds(log, 1000, 999);
-            log.append(Logs.group(1000, 3, 2));
+            TestLogs.assertContains(log, 1000, 999);
+            log.append(TestLogs.group(1000, 3, 2));
         }
-        try (SegmentedLog log = Logs.open(files.afterPowerCut(new Random(5)))) {
-            Logs.assertHolds(log, 1000, 1002);
+        try (SegmentedLog log = TestLogs.open(files.afterPowerCut(new Random(5)))) {
+            TestLogs.assertContains(log, 1000, 1002);
         }
     }
 
     @Test
     void reset_removes_all_entries() throws Exception {
-        try (SegmentedLog log = Logs.open(files)) {
+        try (SegmentedLog log = TestLogs.open(files)) {
             for (int i = 0; i < 50; i++) {
-                log.append(Logs.group(1 + 4L * i, 4, 1));
+                log.append(TestLogs.group(1 + 4L * i, 4, 1));
             }
             log.reset(7);
-            Logs.assertHolds(log, 7, 6);
-            log.append(Logs.group(7, 3, 2));
+            TestLogs.assertContains(log, 7, 6);
+            log.append(TestLogs.group(7, 3, 2));
         }
-        try (SegmentedLog log = Logs.open(files.afterPowerCut(new Random(6)))) {
-            Logs.assertHolds(log, 7, 9);
+        try (SegmentedLog log = TestLogs.open(files.afterPowerCut(new Random(6)))) {
+            TestLogs.assertContains(log, 7, 9);
         }
         assertThat(segments(files)).isEqualTo(1);
     }
 
     @Test
     void suffix_truncation_invalidates_the_read_cache() throws Exception {
-        try (SegmentedLog log = Logs.open(files)) {
-            log.append(Logs.group(1, 20, 1));
-            Logs.assertHolds(log, 1, 20);
+        try (SegmentedLog log = TestLogs.open(files)) {
+            log.append(TestLogs.group(1, 20, 1));
+            TestLogs.assertContains(log, 1, 20);
             log.truncateSuffix(10);
-            log.append(Logs.group(11, 10, 2));
+            log.append(TestLogs.group(11, 10, 2));
             for (long index = 11; index <= 20; index++) {
                 LogRecord entry = log.read(index);
                 assertThat(entry == null ? 0 : entry.term()).isEqualTo(2);
@@ -205,12 +205,12 @@ class SegmentedLogTest {
     @Test
     void sequential_reads_are_prefetched_and_random_reads_are_not() throws Exception {
         LogOptions options = new LogOptions(4 << 20, true, System::nanoTime, LogObserver.NONE, Runnable::run);
-        try (SegmentedLog log = SegmentedLog.open(files, Logs.DIRECTORY, options, entry -> {})) {
+        try (SegmentedLog log = SegmentedLog.open(files, TestLogs.DIRECTORY, options, entry -> {})) {
             for (int i = 0; i < 100; i++) {
-                log.append(Logs.group(1 + 100L * i, 100, 1));
+                log.append(TestLogs.group(1 + 100L * i, 100, 1));
             }
             long reads = files.reads();
-            Logs.assertHolds(log, 1, 10_000);
+            TestLogs.assertContains(log, 1, 10_000);
             assertThat(files.reads() - reads).isLessThan(20);
             long bytes = files.bytesRead();
             for (long index = 10_000; index > 0; index -= 1000) {
@@ -222,10 +222,10 @@ class SegmentedLogTest {
 
     @Test
     void out_of_order_entry_fails_the_log() throws Exception {
-        try (SegmentedLog log = Logs.open(files)) {
-            log.append(Logs.group(1, 2, 1));
-            assertThatThrownBy(() -> log.append(Logs.group(4, 1, 1))).isInstanceOf(IllegalArgumentException.class);
-            assertThatThrownBy(() -> log.append(Logs.group(3, 1, 1))).hasMessageContaining("has already failed");
+        try (SegmentedLog log = TestLogs.open(files)) {
+            log.append(TestLogs.group(1, 2, 1));
+            assertThatThrownBy(() -> log.append(TestLogs.group(4, 1, 1))).isInstanceOf(IllegalArgumentException.class);
+            assertThatThrownBy(() -> log.append(TestLogs.group(3, 1, 1))).hasMessageContaining("has already failed");
         }
     }
 
@@ -243,13 +243,13 @@ class SegmentedLogTest {
                 syncs.add(nanos);
             }
         };
-        LogOptions options = new LogOptions(Logs.SEGMENT_BYTES, true, System::nanoTime, observer, Runnable::run);
+        LogOptions options = new LogOptions(TestLogs.SEGMENT_BYTES, true, System::nanoTime, observer, Runnable::run);
         FileSystem disk = FileSystem.real();
         Path wal = directory.resolve("new").resolve("wal");
         disk.createDirectoriesDurably(wal);
         try (SegmentedLog log = SegmentedLog.open(disk, wal, options, entry -> {})) {
             for (int i = 0; i < 50; i++) {
-                log.append(Logs.group(1 + 4L * i, 4, 1));
+                log.append(TestLogs.group(1 + 4L * i, 4, 1));
                 Thread.currentThread().interrupt();
                 assertThat(log.read(1 + 4L * i)).isNotNull();
                 assertThat(Thread.interrupted()).isTrue();
@@ -257,7 +257,7 @@ class SegmentedLogTest {
             assertThat(syncs).hasSizeGreaterThanOrEqualTo(50);
         }
         try (SegmentedLog log = SegmentedLog.open(disk, wal, options, entry -> {})) {
-            Logs.assertHolds(log, 1, 200);
+            TestLogs.assertContains(log, 1, 200);
         }
     }
 

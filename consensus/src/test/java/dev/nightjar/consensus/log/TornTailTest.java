@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.consensus.LogCorruptException;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -30,16 +31,16 @@ class TornTailTest {
 
     @BeforeEach
     void write() throws Exception {
-        try (SegmentedLog log = Logs.open(files)) {
-            log.append(Logs.group(1, 2, 1));
-            log.append(Logs.group(GROUP_2, 3, 1));
-            log.append(Logs.group(GROUP_3, 3, 1));
+        try (SegmentedLog log = TestLogs.open(files)) {
+            log.append(TestLogs.group(1, 2, 1));
+            log.append(TestLogs.group(GROUP_2, 3, 1));
+            log.append(TestLogs.group(GROUP_3, 3, 1));
         }
-        segment = Logs.lastSegment(files);
+        segment = TestLogs.lastSegment(files);
         int offset = SegmentHeader.BYTES;
         for (int index = 1; index <= LAST; index++) {
             offsets.add(offset);
-            offset += LogRecord.sizeOf(Logs.payload(index, 1).length());
+            offset += LogRecord.sizeOf(TestLogs.payload(index, 1).length());
         }
         offsets.add(offset);
         assertThat(files.content(segment)[offset - 1]).isNotZero();
@@ -55,7 +56,7 @@ class TornTailTest {
     }
 
     /** Returns the index of the last record that ends at or before an offset. */
-    private int wholeBefore(int offset) {
+    private int lastCompleteBefore(int offset) {
         int index = 0;
         while (index < LAST && offsets.get(index + 1) <= offset) {
             index++;
@@ -70,19 +71,19 @@ class TornTailTest {
     }
 
     private static void assertEndsWith(HostileFiles damaged, int last) throws Exception {
-        try (SegmentedLog log = Logs.open(damaged)) {
-            Logs.assertHolds(log, 1, last);
-            log.append(Logs.group(last + 1, 2, 9));
+        try (SegmentedLog log = TestLogs.open(damaged)) {
+            TestLogs.assertContains(log, 1, last);
+            log.append(TestLogs.group(last + 1, 2, 9));
         }
-        try (SegmentedLog log = Logs.open(damaged)) {
-            Logs.assertHolds(log, 1, last + 2);
+        try (SegmentedLog log = TestLogs.open(damaged)) {
+            TestLogs.assertContains(log, 1, last + 2);
         }
     }
 
     @Test
     void truncated_file_recovers_to_the_last_complete_record() throws Exception {
         for (int cut = SegmentHeader.BYTES; cut < end(); cut++) {
-            assertEndsWith(with(Arrays.copyOf(files.content(segment), cut)), wholeBefore(cut));
+            assertEndsWith(with(Arrays.copyOf(files.content(segment), cut)), lastCompleteBefore(cut));
         }
     }
 
@@ -92,7 +93,7 @@ class TornTailTest {
             byte[] content = files.content(segment);
             Arrays.fill(content, cut, end(), (byte) 0);
             // Payloads end in a space, so zeroing any suffix changes the record.
-            assertEndsWith(with(content), wholeBefore(cut));
+            assertEndsWith(with(content), lastCompleteBefore(cut));
         }
     }
 
@@ -105,7 +106,7 @@ class TornTailTest {
             random.nextBytes(garbage);
             garbage[0] = (byte) ~content[cut];
             System.arraycopy(garbage, 0, content, cut, garbage.length);
-            assertEndsWith(with(content), wholeBefore(cut));
+            assertEndsWith(with(content), lastCompleteBefore(cut));
         }
     }
 
@@ -121,7 +122,7 @@ class TornTailTest {
         for (int hole = start(GROUP_3); hole < start(LAST); hole++) {
             byte[] content = files.content(segment);
             content[hole] ^= 0x10;
-            assertEndsWith(with(content), wholeBefore(hole));
+            assertEndsWith(with(content), lastCompleteBefore(hole));
         }
     }
 
@@ -130,11 +131,12 @@ class TornTailTest {
         for (int hole = start(1); hole < start(GROUP_3); hole++) {
             byte[] content = files.content(segment);
             content[hole] ^= 0x01;
-            int damaged = wholeBefore(hole) + 1;
-            assertThatThrownBy(() -> Logs.open(with(content))).isInstanceOfSatisfying(LogCorruptException.class, e -> {
-                assertThat(e.file()).isEqualTo("hostile/" + segment);
-                assertThat(e.offset()).isEqualTo(start(damaged));
-            });
+            int damaged = lastCompleteBefore(hole) + 1;
+            assertThatThrownBy(() -> TestLogs.open(with(content)))
+                    .isInstanceOfSatisfying(LogCorruptException.class, e -> {
+                        assertThat(e.file()).isEqualTo("hostile/" + segment);
+                        assertThat(e.offset()).isEqualTo(start(damaged));
+                    });
         }
     }
 
@@ -142,7 +144,7 @@ class TornTailTest {
     void zeroed_earlier_group_is_corruption() throws Exception {
         byte[] content = files.content(segment);
         Arrays.fill(content, start(GROUP_2), start(GROUP_3), (byte) 0);
-        assertThatThrownBy(() -> Logs.open(with(content)))
+        assertThatThrownBy(() -> TestLogs.open(with(content)))
                 .isInstanceOf(LogCorruptException.class)
                 .hasMessageContaining("entry 3 is damaged, but a later one at offset " + start(GROUP_3) + " is valid");
     }
@@ -152,16 +154,16 @@ class TornTailTest {
         for (int i = 0; i < SegmentHeader.BYTES; i++) {
             byte[] content = files.content(segment);
             content[i] ^= 0x40;
-            assertThatThrownBy(() -> Logs.open(with(content))).isInstanceOf(LogCorruptException.class);
+            assertThatThrownBy(() -> TestLogs.open(with(content))).isInstanceOf(LogCorruptException.class);
         }
     }
 
     @Test
     void invalid_tail_of_an_earlier_segment_is_corruption() throws Exception {
-        try (SegmentedLog log = Logs.open(files)) {
+        try (SegmentedLog log = TestLogs.open(files)) {
             long index = LAST + 1;
-            while (Logs.lastSegment(files).equals(segment)) {
-                log.append(Logs.group(index++, 1, 1));
+            while (TestLogs.lastSegment(files).equals(segment)) {
+                log.append(TestLogs.group(index++, 1, 1));
             }
         }
         byte[] content = files.content(segment);
@@ -171,18 +173,18 @@ class TornTailTest {
         }
         content[last] ^= 1;
         HostileFiles damaged = with(content);
-        assertThatThrownBy(() -> Logs.open(damaged)).isInstanceOf(LogCorruptException.class);
+        assertThatThrownBy(() -> TestLogs.open(damaged)).isInstanceOf(LogCorruptException.class);
         assertThat(damaged.content(segment)).as("corrupt file is unchanged").isEqualTo(content);
         Arrays.fill(content, last - 40, content.length, (byte) 0);
-        assertThatThrownBy(() -> Logs.open(with(content))).isInstanceOf(LogCorruptException.class);
+        assertThatThrownBy(() -> TestLogs.open(with(content))).isInstanceOf(LogCorruptException.class);
     }
 
     @Test
     void missing_segment_is_corruption() throws Exception {
         long index = LAST + 1;
-        try (SegmentedLog log = Logs.open(files)) {
+        try (SegmentedLog log = TestLogs.open(files)) {
             while (files.list().stream().filter(SegmentHeader::isSegmentName).count() < 3) {
-                log.append(Logs.group(index++, 1, 1));
+                log.append(TestLogs.group(index++, 1, 1));
             }
         }
         List<String> names = files.list().stream()
@@ -191,28 +193,28 @@ class TornTailTest {
                 .toList();
         HostileFiles withoutFirst = files.afterKill();
         withoutFirst.lose(names.getFirst());
-        assertThatThrownBy(() -> Logs.open(withoutFirst)).isInstanceOf(LogCorruptException.class);
+        assertThatThrownBy(() -> TestLogs.open(withoutFirst)).isInstanceOf(LogCorruptException.class);
         HostileFiles withoutMiddle = files.afterKill();
         withoutMiddle.lose(names.get(1));
-        assertThatThrownBy(() -> Logs.open(withoutMiddle)).isInstanceOf(LogCorruptException.class);
+        assertThatThrownBy(() -> TestLogs.open(withoutMiddle)).isInstanceOf(LogCorruptException.class);
         HostileFiles withoutNewest = files.afterKill();
         withoutNewest.lose(names.getLast());
-        assertThatThrownBy(() -> Logs.open(withoutNewest))
+        assertThatThrownBy(() -> TestLogs.open(withoutNewest))
                 .isInstanceOf(LogCorruptException.class)
                 .hasMessageContainingAll(names.getLast(), "the newest segment");
         withoutNewest.lose(names.get(1));
-        assertThatThrownBy(() -> Logs.open(withoutNewest)).isInstanceOf(LogCorruptException.class);
+        assertThatThrownBy(() -> TestLogs.open(withoutNewest)).isInstanceOf(LogCorruptException.class);
         HostileFiles withoutState = files.afterKill();
         withoutState.lose("first");
-        assertThatThrownBy(() -> Logs.open(withoutState)).isInstanceOf(LogCorruptException.class);
+        assertThatThrownBy(() -> TestLogs.open(withoutState)).isInstanceOf(LogCorruptException.class);
     }
 
     @Test
     void missing_last_file_is_recreated_by_the_next_append() throws Exception {
         files.lose("last");
-        try (SegmentedLog log = Logs.open(files)) {
-            Logs.assertHolds(log, 1, LAST);
-            log.append(Logs.group(LAST + 1, 1, 1));
+        try (SegmentedLog log = TestLogs.open(files)) {
+            TestLogs.assertContains(log, 1, LAST);
+            log.append(TestLogs.group(LAST + 1, 1, 1));
         }
         assertThat(files.list()).contains("last");
     }
@@ -224,7 +226,7 @@ class TornTailTest {
             content[i] ^= 0x02;
             HostileFiles damaged = files.afterKill();
             damaged.damage("first", content);
-            assertThatThrownBy(() -> Logs.open(damaged)).isInstanceOf(IOException.class);
+            assertThatThrownBy(() -> TestLogs.open(damaged)).isInstanceOf(IOException.class);
         }
     }
 }

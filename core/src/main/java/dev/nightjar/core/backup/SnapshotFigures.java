@@ -26,7 +26,7 @@ import java.util.zip.CRC32C;
  */
 public record SnapshotFigures(long hash, long revision, long keys, long sizeBytes, String version) {
 
-    private static final int PIECE_BYTES = 1 << 20;
+    private static final int CHUNK_BYTES = 1 << 20;
 
     /** Reads an entire database and verifies its pages. */
     public static SnapshotFigures read(Database database) throws IOException {
@@ -35,15 +35,14 @@ public record SnapshotFigures(long hash, long revision, long keys, long sizeByte
         long[] revision = {0};
         String[] version = {""};
         for (String bucket : database.buckets()) {
-            crc.update(BucketNames.bytes(bucket));
+            crc.update(Buckets.bytes(bucket));
             database.read(bucket, (key, value) -> {
                 crc.update(key);
                 add(crc, value);
-                if (bucket.equals(BucketNames.KEY)) {
-                    revision[0] = change(keys, key, value);
-                } else if (bucket.equals(BucketNames.META)
-                        && BucketNames.STORAGE_VERSION.equals(new String(key, UTF_8))) {
-                    version[0] = new String(BucketNames.copyValue(bucket, value), UTF_8);
+                if (bucket.equals(Buckets.KEY)) {
+                    revision[0] = applyChange(keys, key, value);
+                } else if (bucket.equals(Buckets.META) && Buckets.STORAGE_VERSION.equals(new String(key, UTF_8))) {
+                    version[0] = new String(Buckets.copyValue(bucket, value), UTF_8);
                 }
             });
         }
@@ -52,24 +51,24 @@ public record SnapshotFigures(long hash, long revision, long keys, long sizeByte
     }
 
     private static void add(CRC32C crc, MemorySegment value) {
-        for (long at = 0; at < value.byteSize(); at += PIECE_BYTES) {
-            crc.update(value.asSlice(at, Math.min(PIECE_BYTES, value.byteSize() - at))
+        for (long pos = 0; pos < value.byteSize(); pos += CHUNK_BYTES) {
+            crc.update(value.asSlice(pos, Math.min(CHUNK_BYTES, value.byteSize() - pos))
                     .asByteBuffer());
         }
     }
 
     /** Applies a change to the key set and returns its revision. */
-    private static long change(KeySet keys, byte[] key, MemorySegment value) throws IOException {
-        RevisionKey change = RevisionKey.parse(key);
-        byte[] changed = ProtoParser.parse(KeyValue.parser(), value.asByteBuffer())
+    private static long applyChange(KeySet keys, byte[] key, MemorySegment value) throws IOException {
+        RevisionKey applyChange = RevisionKey.parse(key);
+        byte[] changedKey = ProtoParser.parse(KeyValue.parser(), value.asByteBuffer())
                 .getKey()
                 .toByteArray();
-        if (change.tombstone()) {
-            keys.remove(changed);
+        if (applyChange.tombstone()) {
+            keys.remove(changedKey);
         } else {
-            keys.add(changed);
+            keys.add(changedKey);
         }
-        return change.revision();
+        return applyChange.revision();
     }
 
     /**
@@ -80,9 +79,9 @@ public record SnapshotFigures(long hash, long revision, long keys, long sizeByte
      */
     private static final class KeySet {
 
-        private static final int FIRST_SLOTS = 1024;
+        private static final int INITIAL_SLOTS = 1024;
 
-        private long[] slots = new long[FIRST_SLOTS];
+        private long[] slots = new long[INITIAL_SLOTS];
         private int used;
         private int size;
 
@@ -128,9 +127,9 @@ public record SnapshotFigures(long hash, long revision, long keys, long sizeByte
         }
 
         private void grow() {
-            long[] more = new long[Math.multiplyExact(2, slots.length)];
-            Arrays.stream(slots).filter(slot -> slot != 0).forEach(slot -> more[find(more, slot & ~1L)] = slot);
-            slots = more;
+            long[] larger = new long[Math.multiplyExact(2, slots.length)];
+            Arrays.stream(slots).filter(slot -> slot != 0).forEach(slot -> larger[find(larger, slot & ~1L)] = slot);
+            slots = larger;
         }
 
         /** Returns a non-zero hash whose lowest bit is 0. */

@@ -17,7 +17,7 @@ import java.util.Arrays;
 public final class SnapshotFile {
 
     private static final int SECTOR_BYTES = 512;
-    private static final int PIECE_BYTES = 1 << 20;
+    private static final int CHUNK_BYTES = 1 << 20;
 
     private SnapshotFile() {}
 
@@ -48,8 +48,8 @@ public final class SnapshotFile {
         }
         MessageDigest digest = digest();
         long end = file.byteSize() - digest.getDigestLength();
-        for (long at = 0; at < end; at += PIECE_BYTES) {
-            digest.update(file.asSlice(at, Math.min(PIECE_BYTES, end - at)).asByteBuffer());
+        for (long pos = 0; pos < end; pos += CHUNK_BYTES) {
+            digest.update(file.asSlice(pos, Math.min(CHUNK_BYTES, end - pos)).asByteBuffer());
         }
         byte[] expected = new byte[digest.getDigestLength()];
         MemorySegment.ofArray(expected).copyFrom(file.asSlice(end));

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.backup;
 
-import static dev.nightjar.core.backup.BucketNames.bytes;
+import static dev.nightjar.core.backup.Buckets.bytes;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.core.apply.Registries;
@@ -33,17 +33,17 @@ import org.jspecify.annotations.Nullable;
 public final class StoreBackup implements AutoCloseable {
 
     private final PinnedHistory history;
-    private final DatabaseImage image;
+    private final DatabaseImage encoder;
     private final String version;
 
-    private StoreBackup(PinnedHistory history, DatabaseImage image, String version) {
+    private StoreBackup(PinnedHistory history, DatabaseImage encoder, String version) {
         this.version = version;
         this.history = history;
-        this.image = image;
+        this.encoder = encoder;
     }
 
     /** The state captured between two apply batches. */
-    private record Moment(
+    private record CapturedState(
             PinnedHistory history,
             Lease[] leases,
             AuthContent auth,
@@ -57,7 +57,7 @@ public final class StoreBackup implements AutoCloseable {
      * called on it.
      */
     public static StoreBackup take(MvccStore store, Registries registries) {
-        Moment moment = store.betweenBatches(() -> new Moment(
+        CapturedState state = store.betweenBatches(() -> new CapturedState(
                 PinnedHistory.of(store),
                 registries.lessor().all().toArray(Lease[]::new),
                 registries.auth().view().content(),
@@ -67,56 +67,56 @@ public final class StoreBackup implements AutoCloseable {
                 registries.members().all(),
                 registries.members().removed().keySet(),
                 registries.version().full()));
-        LeasePairs leases = new LeasePairs(moment.leases, registries.lessor());
-        return new StoreBackup(moment.history, new DatabaseImage(buckets(moment, leases)), moment.version);
+        LeasePairs leases = new LeasePairs(state.leases, registries.lessor());
+        return new StoreBackup(state.history, new DatabaseImage(buckets(state, leases)), state.version);
     }
 
-    private static List<Bucket> buckets(Moment moment, LeasePairs leases) {
-        AuthContent auth = moment.auth;
+    private static List<Bucket> buckets(CapturedState state, LeasePairs leases) {
+        AuthContent auth = state.auth;
         return List.of(
-                bucket(BucketNames.ALARM, moment.alarms),
+                bucket(Buckets.ALARM, state.alarms),
                 bucket(
-                        BucketNames.AUTH,
+                        Buckets.AUTH,
                         List.of(
-                                pair(BucketNames.AUTH_ENABLED, new byte[] {(byte) (auth.enabled() ? 1 : 0)}),
-                                pair(BucketNames.AUTH_REVISION, number(auth.revision())))),
+                                pair(Buckets.AUTH_ENABLED, new byte[] {(byte) (auth.enabled() ? 1 : 0)}),
+                                pair(Buckets.AUTH_REVISION, encodeLong(auth.revision())))),
                 bucket(
-                        BucketNames.AUTH_ROLES,
+                        Buckets.AUTH_ROLES,
                         auth.roles().stream()
                                 .map(role -> Pair.of(role.getName().toByteArray(), role.toByteArray()))
                                 .toList()),
                 bucket(
-                        BucketNames.AUTH_USERS,
+                        Buckets.AUTH_USERS,
                         auth.users().stream()
                                 .map(user -> Pair.of(user.getName().toByteArray(), user.toByteArray()))
                                 .toList()),
-                bucket(BucketNames.CLUSTER, List.of(pair(BucketNames.CLUSTER_VERSION, bytes(moment.version)))),
-                new Bucket(BucketNames.KEY, () -> changes(moment.history)),
-                new Bucket(BucketNames.LEASE, leases::walk),
+                bucket(Buckets.CLUSTER, List.of(pair(Buckets.CLUSTER_VERSION, bytes(state.version)))),
+                new Bucket(Buckets.KEY, () -> changes(state.history)),
+                new Bucket(Buckets.LEASE, leases::cursor),
                 bucket(
-                        BucketNames.MEMBERS,
-                        moment.members.stream()
+                        Buckets.MEMBERS,
+                        state.members.stream()
                                 .map(member -> pair(Long.toHexString(member.getID()), bytes(MemberJson.of(member))))
                                 .toList()),
                 bucket(
-                        BucketNames.MEMBERS_REMOVED,
-                        moment.removedMembers.stream()
-                                .map(id -> pair(Long.toHexString(id), bytes(BucketNames.REMOVED)))
+                        Buckets.MEMBERS_REMOVED,
+                        state.removedMembers.stream()
+                                .map(id -> pair(Long.toHexString(id), bytes(Buckets.REMOVED)))
                                 .toList()),
-                bucket(BucketNames.META, meta(moment)));
+                bucket(Buckets.META, meta(state)));
     }
 
-    private static List<Pair> meta(Moment moment) {
-        PinnedHistory history = moment.history;
+    private static List<Pair> meta(CapturedState state) {
+        PinnedHistory history = state.history;
         List<Pair> meta = new ArrayList<>(List.of(
-                pair(BucketNames.CONFIGURATION, bytes(MemberJson.configuration(moment.members))),
-                pair(BucketNames.APPLIED_INDEX, number(history.appliedIndex())),
-                pair(BucketNames.STORAGE_VERSION, bytes(moment.version)),
-                pair(BucketNames.APPLIED_TERM, number(history.appliedTerm()))));
+                pair(Buckets.CONFIGURATION, bytes(MemberJson.configuration(state.members))),
+                pair(Buckets.APPLIED_INDEX, encodeLong(history.appliedIndex())),
+                pair(Buckets.STORAGE_VERSION, bytes(state.version)),
+                pair(Buckets.APPLIED_TERM, encodeLong(history.appliedTerm()))));
         if (history.compactedRevision() > 0) {
             byte[] compacted = new RevisionKey(history.compactedRevision(), 0, false).bytes();
-            meta.add(pair(BucketNames.FINISHED_COMPACTION, compacted));
-            meta.add(pair(BucketNames.SCHEDULED_COMPACTION, compacted));
+            meta.add(pair(Buckets.FINISHED_COMPACTION, compacted));
+            meta.add(pair(Buckets.SCHEDULED_COMPACTION, compacted));
         }
         return meta;
     }
@@ -134,15 +134,15 @@ public final class StoreBackup implements AutoCloseable {
         return Pair.of(bytes(key), value);
     }
 
-    private static byte[] number(long value) {
+    private static byte[] encodeLong(long value) {
         return ByteBuffer.allocate(Long.BYTES).putLong(value).array();
     }
 
-    private static Bucket.Walk changes(PinnedHistory history) {
+    private static Bucket.Cursor changes(PinnedHistory history) {
         PinnedHistory.Walk changes = history.walk();
         return () -> {
-            List<EtcdRecord> some = changes.next();
-            return some == null ? null : pairs(some);
+            List<EtcdRecord> batch = changes.next();
+            return batch == null ? null : pairs(batch);
         };
     }
 
@@ -167,14 +167,14 @@ public final class StoreBackup implements AutoCloseable {
         }
 
         @Override
-        public void writeValue(byte[] target, int at) {
-            change.writeValue(target, at);
+        public void writeValue(byte[] target, int pos) {
+            change.writeValue(target, pos);
         }
     }
 
     /** Returns the database, which must be measured before it is read. */
     public DatabaseImage image() {
-        return image;
+        return encoder;
     }
 
     /** Returns etcd's storage version of the database. */
@@ -199,7 +199,7 @@ public final class StoreBackup implements AutoCloseable {
     /** The leases in etcd's encoding, sorted by ID. There may be a million, so they are encoded lazily. */
     private static final class LeasePairs {
 
-        private static final int AT_ONCE = 256;
+        private static final int BATCH_SIZE = 256;
 
         private final Lease[] leases;
         private final long[] remainingSeconds;
@@ -211,13 +211,14 @@ public final class StoreBackup implements AutoCloseable {
             Arrays.sort(leases, (a, b) -> Long.compareUnsigned(a.id(), b.id()));
             for (int i = 0; i < leases.length; i++) {
                 Lease lease = leases[i];
-                long left = lessor.remainingMillis(lease);
-                remainingSeconds[i] = Math.clamp(Math.ceilDiv(left, 1000), 1, Math.max(1, lease.ttlSeconds()));
+                long remainingMillis = lessor.remainingMillis(lease);
+                remainingSeconds[i] =
+                        Math.clamp(Math.ceilDiv(remainingMillis, 1000), 1, Math.max(1, lease.ttlSeconds()));
             }
         }
 
-        Bucket.Walk walk() {
-            return new Bucket.Walk() {
+        Bucket.Cursor cursor() {
+            return new Bucket.Cursor() {
                 private int next;
 
                 @Override
@@ -225,12 +226,12 @@ public final class StoreBackup implements AutoCloseable {
                     if (next == leases.length) {
                         return null;
                     }
-                    List<Pair> some = new ArrayList<>(AT_ONCE);
-                    for (int end = Math.min(leases.length, next + AT_ONCE); next < end; next++) {
-                        some.add(new StoredLease(leases[next].id(), leases[next].ttlSeconds(), remainingSeconds[next])
-                                .pair());
+                    List<Pair> batch = new ArrayList<>(BATCH_SIZE);
+                    for (int end = Math.min(leases.length, next + BATCH_SIZE); next < end; next++) {
+                        batch.add(new StoredLease(leases[next].id(), leases[next].ttlSeconds(), remainingSeconds[next])
+                                .toPair());
                     }
-                    return some;
+                    return batch;
                 }
             };
         }

@@ -43,24 +43,24 @@ import java.util.Set;
 public final class StoreRestore {
 
     /** Buckets that are restored. The others are only checked for structure. */
-    private static final Set<String> READ = Set.of(
-            BucketNames.KEY,
-            BucketNames.META,
-            BucketNames.LEASE,
-            BucketNames.ALARM,
-            BucketNames.AUTH,
-            BucketNames.AUTH_USERS,
-            BucketNames.AUTH_ROLES);
+    private static final Set<String> RESTORED_BUCKETS = Set.of(
+            Buckets.KEY,
+            Buckets.META,
+            Buckets.LEASE,
+            Buckets.ALARM,
+            Buckets.AUTH,
+            Buckets.AUTH_USERS,
+            Buckets.AUTH_ROLES);
 
     /** The largest revision that the index can represent. */
-    private static final long MOST_REVISION = (1L << 47) - 1;
+    private static final long MAX_REVISION = (1L << 47) - 1;
 
     private final Database source;
     /** The newest compaction that etcd accepted, finished or not; -1 if there was none. */
     private final long compactedRevision;
 
     /** The revision set by {@code --bump-revision}, or 0 if there was no bump. */
-    private long raisedRevision;
+    private long bumpedRevision;
 
     private StoreRestore(Database source, long compactedRevision) {
         this.source = source;
@@ -70,11 +70,11 @@ public final class StoreRestore {
     /**
      * Starts a restore from a database that has not been read yet.
      *
-     * @param newest the newest supported etcd version
+     * @param maxVersion the newest supported etcd version
      * @throws IOException if the database is not etcd's, or has a newer version
      */
-    public static StoreRestore from(Database source, String newest) throws IOException {
-        for (String bucket : List.of(BucketNames.KEY, BucketNames.META)) {
+    public static StoreRestore from(Database source, String maxVersion) throws IOException {
+        for (String bucket : List.of(Buckets.KEY, Buckets.META)) {
             if (!source.buckets().contains(bucket)) {
                 throw new MalformedDatabaseException(
                         "the file is not an etcd database: it has no bucket \"" + bucket + "\"");
@@ -82,16 +82,15 @@ public final class StoreRestore {
         }
         Map<String, byte[]> meta = new HashMap<>();
         source.read(
-                BucketNames.META,
-                (key, value) -> meta.put(
-                        new String(key, StandardCharsets.UTF_8), BucketNames.copyValue(BucketNames.META, value)));
-        long compacted = Math.max(
-                revision(meta, BucketNames.FINISHED_COMPACTION), revision(meta, BucketNames.SCHEDULED_COMPACTION));
-        String version =
-                new String(meta.getOrDefault(BucketNames.STORAGE_VERSION, new byte[0]), StandardCharsets.UTF_8);
-        if (order(version) > order(newest)) {
+                Buckets.META,
+                (key, value) ->
+                        meta.put(new String(key, StandardCharsets.UTF_8), Buckets.copyValue(Buckets.META, value)));
+        long compacted =
+                Math.max(revision(meta, Buckets.FINISHED_COMPACTION), revision(meta, Buckets.SCHEDULED_COMPACTION));
+        String version = new String(meta.getOrDefault(Buckets.STORAGE_VERSION, new byte[0]), StandardCharsets.UTF_8);
+        if (versionOrdinal(version) > versionOrdinal(maxVersion)) {
             throw new IOException(
-                    "the snapshot was written by etcd " + version + "; the newest supported version is " + newest);
+                    "the snapshot was written by etcd " + version + "; the newest supported version is " + maxVersion);
         }
         return new StoreRestore(source, compacted);
     }
@@ -109,7 +108,7 @@ public final class StoreRestore {
     }
 
     /** Returns a number that sorts like the version; 0 if there is none, as before etcd 3.6. */
-    private static int order(String version) {
+    private static int versionOrdinal(String version) {
         String[] numbers = version.split("\\.", -1);
         try {
             return numbers.length < 2 ? 0 : 1000 * Integer.parseInt(numbers[0]) + Integer.parseInt(numbers[1]);
@@ -122,19 +121,20 @@ public final class StoreRestore {
      * Writes all changes.
      *
      * @param target an empty store, which this method closes
-     * @param raiseBy if positive, the amount to add to the revision; all earlier revisions are then marked as compacted
+     * @param revisionBump if positive, the amount to add to the revision; all earlier revisions are then marked as
+     *     compacted
      */
-    public void writeHistory(RecordStore target, long raiseBy) throws IOException {
+    public void writeHistory(RecordStore target, long revisionBump) throws IOException {
         try (HistoryWriter writer = new HistoryWriter(target)) {
-            source.read(BucketNames.KEY, (key, value) -> write(writer, key, value));
-            long revision = Math.max(Math.max(writer.revision(), raisedRevision), Math.max(compactedRevision, 1));
+            source.read(Buckets.KEY, (key, value) -> write(writer, key, value));
+            long revision = Math.max(Math.max(writer.revision(), bumpedRevision), Math.max(compactedRevision, 1));
             long compacted = compactedRevision;
-            if (raiseBy > 0) {
-                revision += raiseBy;
-                raisedRevision = revision;
+            if (revisionBump > 0) {
+                revision += revisionBump;
+                bumpedRevision = revision;
                 compacted = revision;
             }
-            if (revision > MOST_REVISION) {
+            if (revision > MAX_REVISION) {
                 throw new IOException("revision " + revision + " exceeds the maximum revision");
             }
             writer.end(revision, compacted);
@@ -142,18 +142,18 @@ public final class StoreRestore {
     }
 
     private void write(HistoryWriter writer, byte[] key, MemorySegment value) throws IOException {
-        RevisionKey place = RevisionKey.parse(key);
-        long revision = place.revision();
-        long sub = place.sub();
-        if (revision <= 0 || revision > MOST_REVISION || sub < 0 || sub > Integer.MAX_VALUE) {
+        RevisionKey revisionKey = RevisionKey.parse(key);
+        long revision = revisionKey.revision();
+        long sub = revisionKey.sub();
+        if (revision <= 0 || revision > MAX_REVISION || sub < 0 || sub > Integer.MAX_VALUE) {
             throw new MalformedDatabaseException("the file is damaged: a change has revision " + revision + "_" + sub);
         }
-        if (value.byteSize() == 0 && !place.tombstone()) {
-            raisedRevision = revision;
+        if (value.byteSize() == 0 && !revisionKey.tombstone()) {
+            bumpedRevision = revision;
             return;
         }
         KeyValue change = parse(revision, value);
-        if (place.tombstone()) {
+        if (revisionKey.tombstone()) {
             writer.delete(revision, (int) sub, change.getKey().toByteArray());
         } else if (change.getModRevision() != revision
                 || change.getVersion() < 1
@@ -194,14 +194,16 @@ public final class StoreRestore {
     }
 
     private void writeRows(RestoredState target) throws IOException {
-        if (raisedRevision != 0) {
-            target.store.putRaisedRevision(raisedRevision);
+        if (bumpedRevision != 0) {
+            target.store.putRaisedRevision(bumpedRevision);
         }
-        source.read(BucketNames.LEASE, (id, lease) -> target.lease(BucketNames.copyValue(BucketNames.LEASE, lease)));
-        source.read(BucketNames.ALARM, (alarm, nothing) -> target.alarm(alarm));
+        source.read(
+                Buckets.LEASE,
+                (id, restoreLease) -> target.restoreLease(Buckets.copyValue(Buckets.LEASE, restoreLease)));
+        source.read(Buckets.ALARM, (restoreAlarm, nothing) -> target.restoreAlarm(restoreAlarm));
         target.registries.auth().restore(readAuth(source));
         for (String bucket : source.buckets()) {
-            if (!READ.contains(bucket)) {
+            if (!RESTORED_BUCKETS.contains(bucket)) {
                 source.read(bucket, (key, value) -> {});
             }
         }
@@ -211,28 +213,28 @@ public final class StoreRestore {
     private static AuthContent readAuth(Database database) throws IOException {
         boolean[] enabled = {false};
         long[] revision = {1};
-        database.read(BucketNames.AUTH, (key, value) -> {
-            byte[] bytes = BucketNames.copyValue(BucketNames.AUTH, value);
+        database.read(Buckets.AUTH, (key, value) -> {
+            byte[] bytes = Buckets.copyValue(Buckets.AUTH, value);
             String name = new String(key, StandardCharsets.UTF_8);
-            if (name.equals(BucketNames.AUTH_ENABLED)) {
+            if (name.equals(Buckets.AUTH_ENABLED)) {
                 enabled[0] = bytes.length == 1 && bytes[0] == 1;
-            } else if (name.equals(BucketNames.AUTH_REVISION) && bytes.length == Long.BYTES) {
+            } else if (name.equals(Buckets.AUTH_REVISION) && bytes.length == Long.BYTES) {
                 revision[0] = Math.max(1, ByteBuffer.wrap(bytes).getLong());
             }
         });
         return new AuthContent(
                 enabled[0],
                 revision[0],
-                all(database, BucketNames.AUTH_USERS, User.parser()),
-                all(database, BucketNames.AUTH_ROLES, Role.parser()));
+                readMessages(database, Buckets.AUTH_USERS, User.parser()),
+                readMessages(database, Buckets.AUTH_ROLES, Role.parser()));
     }
 
-    private static <T extends Message> List<T> all(Database database, String bucket, Parser<T> parser)
+    private static <T extends Message> List<T> readMessages(Database database, String bucket, Parser<T> parser)
             throws IOException {
-        List<T> all = new ArrayList<>();
+        List<T> readMessages = new ArrayList<>();
         database.read(bucket, (name, value) -> {
             try {
-                all.add(ProtoParser.parse(parser, BucketNames.copyValue(bucket, value)));
+                readMessages.add(ProtoParser.parse(parser, Buckets.copyValue(bucket, value)));
             } catch (InvalidProtocolBufferException e) {
                 throw new MalformedDatabaseException(
                         "the file is damaged: \"" + new String(name, StandardCharsets.UTF_8) + "\" in bucket \""
@@ -240,7 +242,7 @@ public final class StoreRestore {
                         e);
             }
         });
-        return all;
+        return readMessages;
     }
 
     /** The leases, alarms and members of a store that is being restored. Not thread-safe. */
@@ -268,8 +270,8 @@ public final class StoreRestore {
             this.term = term;
         }
 
-        void lease(byte[] lease) throws IOException {
-            StoredLease stored = StoredLease.parse(lease);
+        void restoreLease(byte[] restoreLease) throws IOException {
+            StoredLease stored = StoredLease.parse(restoreLease);
             long id = stored.id();
             long ttl = stored.ttlSeconds();
             if (id == 0 || ttl <= 0 || ttl > CLOCK_SECONDS) {
@@ -277,15 +279,15 @@ public final class StoreRestore {
                         + " has an invalid ID or TTL: " + ttl + " seconds");
             }
             registries.lessor().clock(1000 * CLOCK_SECONDS);
-            long gone = ttl - stored.remainingSeconds();
-            registries.lessor().grant(id, ttl, 1000 * (CLOCK_SECONDS - gone));
+            long elapsedSeconds = ttl - stored.remainingSeconds();
+            registries.lessor().grant(id, ttl, 1000 * (CLOCK_SECONDS - elapsedSeconds));
             if (store.uncommittedBytes() >= FRAME_BYTES) {
                 commit();
             }
         }
 
-        void alarm(byte[] alarm) throws IOException {
-            AlarmMember raised = ProtoParser.parse(AlarmMember.parser(), alarm);
+        void restoreAlarm(byte[] restoreAlarm) throws IOException {
+            AlarmMember raised = ProtoParser.parse(AlarmMember.parser(), restoreAlarm);
             var _ = registries
                     .alarms()
                     .apply(AlarmRequest.newBuilder()
@@ -296,8 +298,8 @@ public final class StoreRestore {
         }
 
         /** Adds a member of the new cluster. The members in the backup are not restored. */
-        public void member(Member member) {
-            registries.members().set(member);
+        public void member(Member addMember) {
+            registries.members().set(addMember);
         }
 
         /** Commits what has been restored so far. */

@@ -41,17 +41,17 @@ record StoredLease(long id, long ttlSeconds, long remainingSeconds) {
         return new StoredLease(id, ttl, remaining <= 0 || remaining > ttl ? ttl : remaining);
     }
 
-    Pair pair() {
-        boolean whole = remainingSeconds == ttlSeconds;
+    Pair toPair() {
+        boolean fullTtl = remainingSeconds == ttlSeconds;
         int length = CodedOutputStream.computeInt64Size(ID, id)
                 + CodedOutputStream.computeInt64Size(TTL, ttlSeconds)
-                + (whole ? 0 : CodedOutputStream.computeInt64Size(REMAINING_TTL, remainingSeconds));
+                + (fullTtl ? 0 : CodedOutputStream.computeInt64Size(REMAINING_TTL, remainingSeconds));
         byte[] value = new byte[length];
         try {
             CodedOutputStream out = CodedOutputStream.newInstance(value);
             out.writeInt64(ID, id);
             out.writeInt64(TTL, ttlSeconds);
-            if (!whole) {
+            if (!fullTtl) {
                 out.writeInt64(REMAINING_TTL, remainingSeconds);
             }
             out.checkNoSpaceLeft();

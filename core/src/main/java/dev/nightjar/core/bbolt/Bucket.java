@@ -14,11 +14,11 @@ import org.jspecify.annotations.Nullable;
  *
  * @param pairs opens a cursor; every cursor must yield the same pairs
  */
-public record Bucket(String name, Supplier<Walk> pairs) {
+public record Bucket(String name, Supplier<Cursor> pairs) {
 
     /** Iterates over pairs in ascending key order. Not thread-safe. */
     @FunctionalInterface
-    public interface Walk {
+    public interface Cursor {
         /** Returns the next batch, possibly empty, or null at the end. The batch is valid until the next call. */
         @Nullable
         List<? extends Pair> next();
@@ -39,7 +39,7 @@ public record Bucket(String name, Supplier<Walk> pairs) {
 
         int valueLength();
 
-        void writeValue(byte[] target, int at);
+        void writeValue(byte[] target, int pos);
 
         static Pair of(byte[] key, byte[] value) {
             return new Pair() {
@@ -54,8 +54,8 @@ public record Bucket(String name, Supplier<Walk> pairs) {
                 }
 
                 @Override
-                public void writeValue(byte[] target, int at) {
-                    System.arraycopy(value, 0, target, at, value.length);
+                public void writeValue(byte[] target, int pos) {
+                    System.arraycopy(value, 0, target, pos, value.length);
                 }
             };
         }

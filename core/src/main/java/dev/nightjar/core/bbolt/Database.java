@@ -27,10 +27,10 @@ public final class Database {
     /** The pages read so far. Reading a page twice is an error, so a cyclic tree cannot cause an endless loop. */
     private final BitSet used = new BitSet();
 
-    private final Map<String, Head> buckets = new LinkedHashMap<>();
+    private final Map<String, BucketRoot> buckets = new LinkedHashMap<>();
 
-    /** The root of a bucket: a page or, if {@code page} is 0, an inline leaf stored in the page {@code holder}. */
-    private record Head(long page, long holder, MemorySegment bytes) {}
+    /** The root of a bucket: a page or, if {@code page} is 0, an inline leaf stored in the page {@code parentPage}. */
+    private record BucketRoot(long page, long parentPage, MemorySegment bytes) {}
 
     /** Receives the pairs of a bucket in key order. */
     @FunctionalInterface
@@ -56,30 +56,30 @@ public final class Database {
         if (meta == null) {
             throw new MalformedDatabaseException("the file is not an etcd database, or its meta pages are damaged");
         }
-        long room = file.byteSize() / meta.pageBytes();
+        long filePages = file.byteSize() / meta.pageBytes();
         if (meta.pages() < PageWriter.META_PAGES || meta.pages() > Integer.MAX_VALUE) {
             throw new MalformedDatabaseException("the file is damaged: it cannot have " + meta.pages() + " pages");
         }
-        if (room < meta.pages()) {
+        if (filePages < meta.pages()) {
             throw new MalformedDatabaseException("the file is truncated: it has " + file.byteSize() + " bytes of "
                     + meta.pages() * meta.pageBytes());
         }
         Database database = new Database(file, meta);
-        database.new TreeReader(database::readHead).read(meta.root());
+        database.new TreeReader(database::readBucketRoot).read(meta.root());
         return database;
     }
 
-    private void readHead(Page leaf, int index, byte[] key) throws IOException {
+    private void readBucketRoot(Page leaf, int index, byte[] key) throws IOException {
         MemorySegment value = leaf.value(index);
-        if (!leaf.isBucket(index) || value.byteSize() < Page.BUCKET_HEAD_BYTES) {
-            throw MalformedDatabaseException.at(leaf.id(), "a root element is not a bucket");
+        if (!leaf.isBucket(index) || value.byteSize() < Page.BUCKET_HEADER_BYTES) {
+            throw MalformedDatabaseException.forPage(leaf.id(), "a root element is not a bucket");
         }
-        MemorySegment rest = value.asSlice(Page.BUCKET_HEAD_BYTES);
-        Head head = new Head(value.get(Page.LONG, 0), leaf.id(), rest);
-        if (head.page == 0 && rest.byteSize() < Page.HEAD_BYTES) {
-            throw MalformedDatabaseException.at(leaf.id(), "a bucket is truncated");
+        MemorySegment inlinePage = value.asSlice(Page.BUCKET_HEADER_BYTES);
+        BucketRoot root = new BucketRoot(value.get(Page.LONG, 0), leaf.id(), inlinePage);
+        if (root.page == 0 && inlinePage.byteSize() < Page.HEADER_BYTES) {
+            throw MalformedDatabaseException.forPage(leaf.id(), "a bucket is truncated");
         }
-        buckets.put(new String(key, StandardCharsets.UTF_8), head);
+        buckets.put(new String(key, StandardCharsets.UTF_8), root);
     }
 
     /** Returns the size of all pages. */
@@ -94,20 +94,20 @@ public final class Database {
 
     /** Visits all pairs of a bucket. A missing bucket is treated as empty. */
     public void read(String bucket, Visitor visitor) throws IOException {
-        Head head = buckets.get(bucket);
-        if (head == null) {
+        BucketRoot root = buckets.get(bucket);
+        if (root == null) {
             return;
         }
         TreeReader tree = new TreeReader((leaf, index, key) -> {
             if (leaf.isBucket(index)) {
-                throw MalformedDatabaseException.at(leaf.id(), "nested buckets are not supported");
+                throw MalformedDatabaseException.forPage(leaf.id(), "nested buckets are not supported");
             }
             visitor.pair(key, leaf.value(index));
         });
-        if (head.page != 0) {
-            tree.read(head.page);
+        if (root.page != 0) {
+            tree.read(root.page);
         } else {
-            tree.readInline(Page.of(head.holder, head.bytes));
+            tree.readInline(Page.of(root.parentPage, root.bytes));
         }
     }
 
@@ -120,26 +120,26 @@ public final class Database {
         }
         MemorySegment list = bytes(meta.freeList());
         long count = Short.toUnsignedLong(list.get(Page.SHORT, Page.COUNT));
-        long at = Page.HEAD_BYTES;
+        long pos = Page.HEADER_BYTES;
         if (count == 0xffff) { // the count overflows into the first element
-            count = list.get(Page.LONG, at);
-            at += Long.BYTES;
+            count = list.get(Page.LONG, pos);
+            pos += Long.BYTES;
         }
         if (list.get(Page.SHORT, Page.FLAGS) != Page.FREE_LIST
                 || count < 0
-                || count > (list.byteSize() - at) / Long.BYTES) {
-            throw MalformedDatabaseException.at(meta.freeList(), "it is not a valid freelist");
+                || count > (list.byteSize() - pos) / Long.BYTES) {
+            throw MalformedDatabaseException.forPage(meta.freeList(), "it is not a valid freelist");
         }
         for (long i = 0; i < count; i++) {
-            long free = list.get(Page.LONG, at + i * Long.BYTES);
+            long free = list.get(Page.LONG, pos + i * Long.BYTES);
             if (free < 0 || free >= meta.pages() || used.get((int) free)) {
-                throw MalformedDatabaseException.at(meta.freeList(), "page " + free + " is not free");
+                throw MalformedDatabaseException.forPage(meta.freeList(), "page " + free + " is not free");
             }
             used.set((int) free);
         }
-        int lost = used.nextClearBit(0);
-        if (lost < meta.pages()) {
-            throw MalformedDatabaseException.at(lost, "it is neither used nor free");
+        int leaked = used.nextClearBit(0);
+        if (leaked < meta.pages()) {
+            throw MalformedDatabaseException.forPage(leaked, "it is neither used nor free");
         }
     }
 
@@ -150,15 +150,15 @@ public final class Database {
         }
         long start = id * meta.pageBytes();
         if (file.get(Page.LONG, start + Page.ID) != id) {
-            throw MalformedDatabaseException.at(id, "its header has a different page ID");
+            throw MalformedDatabaseException.forPage(id, "its header has a different page ID");
         }
         long end = id + 1 + Integer.toUnsignedLong(file.get(Page.INT, start + Page.OVERFLOW));
         if (end > meta.pages()) {
-            throw MalformedDatabaseException.at(id, "it extends past the end of the file");
+            throw MalformedDatabaseException.forPage(id, "it extends past the end of the file");
         }
         int next = used.nextSetBit((int) id);
         if (next >= 0 && next < end) {
-            throw MalformedDatabaseException.at(next, "it is used twice");
+            throw MalformedDatabaseException.forPage(next, "it is used twice");
         }
         used.set((int) id, (int) end);
         return file.asSlice(start, end * meta.pageBytes() - start);
@@ -168,7 +168,7 @@ public final class Database {
     private final class TreeReader {
 
         /** Unreachable for a valid tree, in which every branch has at least two children. */
-        private static final int MOST_HEIGHT = 64;
+        private static final int MAX_HEIGHT = 64;
 
         private final LeafVisitor visitor;
         private byte[] previous = {};
@@ -178,12 +178,12 @@ public final class Database {
         }
 
         void read(long firstPage) throws IOException {
-            read(Page.of(firstPage, bytes(firstPage)), MOST_HEIGHT, new byte[0], null);
+            read(Page.of(firstPage, bytes(firstPage)), MAX_HEIGHT, new byte[0], null);
         }
 
         void readInline(Page page) throws IOException {
             if (!page.isLeaf()) {
-                throw MalformedDatabaseException.at(page.id(), "an inline bucket is not a leaf");
+                throw MalformedDatabaseException.forPage(page.id(), "an inline bucket is not a leaf");
             }
             readLeaf(page, new byte[0], null);
         }
@@ -195,18 +195,18 @@ public final class Database {
                 return;
             }
             if (height == 0 || page.count() == 0) {
-                throw MalformedDatabaseException.at(page.id(), "a branch is empty or nested too deeply");
+                throw MalformedDatabaseException.forPage(page.id(), "a branch is empty or nested too deeply");
             }
             byte[] key = page.key(0);
             if (Arrays.compareUnsigned(lowest, key) > 0) {
-                throw MalformedDatabaseException.at(page.id(), "its keys are out of order");
+                throw MalformedDatabaseException.forPage(page.id(), "its keys are out of order");
             }
             for (int i = 0; i < page.count(); i++) {
                 byte[] next = i + 1 < page.count() ? page.key(i + 1) : null;
                 if (next != null && Arrays.compareUnsigned(key, next) >= 0) {
-                    throw MalformedDatabaseException.at(page.id(), "its keys are out of order");
+                    throw MalformedDatabaseException.forPage(page.id(), "its keys are out of order");
                 }
-                long child = page.below(i);
+                long child = page.child(i);
                 read(Page.of(child, bytes(child)), height - 1, key, next == null ? end : next);
                 key = next == null ? key : next;
             }
@@ -218,7 +218,7 @@ public final class Database {
                 if (Arrays.compareUnsigned(previous, key) >= 0
                         || Arrays.compareUnsigned(lowest, key) > 0
                         || (end != null && Arrays.compareUnsigned(key, end) >= 0)) {
-                    throw MalformedDatabaseException.at(page.id(), "its keys are out of order");
+                    throw MalformedDatabaseException.forPage(page.id(), "its keys are out of order");
                 }
                 previous = key;
                 visitor.element(page, i, key);

@@ -20,34 +20,34 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DatabaseImage {
 
-    private final DatabaseWriter measuring;
+    private final Pass measuring;
     private @Nullable Meta meta;
 
     private final PageWriter pages = new PageWriter(false);
-    private final DatabaseWriter writer;
-    private int taken;
+    private final Pass writer;
+    private int readOffset;
     private boolean complete;
 
     /** @param buckets sorted by name in byte order */
     public DatabaseImage(List<Bucket> buckets) {
-        this.measuring = new DatabaseWriter(buckets, new PageWriter(true));
-        this.writer = new DatabaseWriter(buckets, pages);
+        this.measuring = new Pass(buckets, new PageWriter(true));
+        this.writer = new Pass(buckets, pages);
     }
 
     /** Lays out the next batch of pairs. Returns false once the size is known. */
     public boolean measure() {
         if (meta == null && !measuring.step()) {
             meta = measuring.meta();
-            pages.metaPages(meta);
+            pages.writeMetaPages(meta);
         }
         return meta == null;
     }
 
     public long sizeBytes() {
-        return measured().pages() * PageWriter.PAGE_BYTES;
+        return requireMeta().pages() * PageWriter.PAGE_BYTES;
     }
 
-    private Meta measured() {
+    private Meta requireMeta() {
         if (meta == null) {
             throw new IllegalStateException("not measured yet");
         }
@@ -56,17 +56,17 @@ public final class DatabaseImage {
 
     /** Fills the buffer with the next bytes of the file, or with all that remain. */
     public void read(ByteBuffer target) {
-        Meta expected = measured();
+        Meta expected = requireMeta();
         while (target.hasRemaining()) {
-            int count = Math.min(pages.writtenBytes() - taken, target.remaining());
+            int count = Math.min(pages.writtenBytes() - readOffset, target.remaining());
             if (count > 0) {
-                target.put(pages.written(), taken, count);
-                taken += count;
+                target.put(pages.written(), readOffset, count);
+                readOffset += count;
             } else if (complete) {
                 return;
             } else {
-                pages.taken();
-                taken = 0;
+                pages.clear();
+                readOffset = 0;
                 writeNext(expected);
             }
         }
@@ -82,39 +82,39 @@ public final class DatabaseImage {
     }
 
     /** One pass over all buckets, which writes or counts every page except the meta pages. */
-    private static final class DatabaseWriter {
+    private static final class Pass {
 
         private final PageWriter pages;
-        private final TreeWriter heads;
-        private final Iterator<Bucket> rest;
-        private @Nullable Open open;
+        private final TreeWriter rootTree;
+        private final Iterator<Bucket> buckets;
+        private @Nullable OpenBucket openBucket;
         private long root;
 
-        private record Open(String name, Bucket.Walk pairs, TreeWriter tree) {}
+        private record OpenBucket(String name, Bucket.Cursor pairs, TreeWriter tree) {}
 
-        DatabaseWriter(List<Bucket> buckets, PageWriter pages) {
+        Pass(List<Bucket> buckets, PageWriter pages) {
             this.pages = pages;
-            this.heads = new TreeWriter(pages);
-            this.rest = buckets.iterator();
+            this.rootTree = new TreeWriter(pages);
+            this.buckets = buckets.iterator();
         }
 
         /** Writes the next batch of pairs. Returns false when all are written. */
         boolean step() {
-            Open current = open;
+            OpenBucket current = openBucket;
             if (current == null) {
-                if (!rest.hasNext()) {
-                    root = heads.finish();
+                if (!buckets.hasNext()) {
+                    root = rootTree.finish();
                     return false;
                 }
-                Bucket next = rest.next();
-                open = new Open(next.name(), next.pairs().get(), new TreeWriter(pages));
+                Bucket next = buckets.next();
+                openBucket = new OpenBucket(next.name(), next.pairs().get(), new TreeWriter(pages));
                 return true;
             }
             List<? extends Pair> pairs = current.pairs.next();
             if (pairs == null) {
-                heads.add(new PageWriter.BucketHead(
-                        current.name.getBytes(StandardCharsets.UTF_8), head(current.tree.finish())));
-                open = null;
+                rootTree.add(new PageWriter.BucketHeader(
+                        current.name.getBytes(StandardCharsets.UTF_8), bucketHeader(current.tree.finish())));
+                openBucket = null;
             } else {
                 pairs.forEach(current.tree::add);
             }
@@ -122,14 +122,14 @@ public final class DatabaseImage {
         }
 
         /** Encodes a bucket header. An empty bucket has an inline leaf instead of a root page. */
-        private static byte[] head(long firstPage) {
-            int length = Page.BUCKET_HEAD_BYTES + (firstPage == 0 ? Page.HEAD_BYTES : 0);
-            ByteBuffer head = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
-            head.putLong(0, firstPage);
+        private static byte[] bucketHeader(long firstPage) {
+            int length = Page.BUCKET_HEADER_BYTES + (firstPage == 0 ? Page.HEADER_BYTES : 0);
+            ByteBuffer bucketHeader = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
+            bucketHeader.putLong(0, firstPage);
             if (firstPage == 0) {
-                head.putShort(Page.BUCKET_HEAD_BYTES + Page.FLAGS, (short) Page.LEAF);
+                bucketHeader.putShort(Page.BUCKET_HEADER_BYTES + Page.FLAGS, (short) Page.LEAF);
             }
-            return head.array();
+            return bucketHeader.array();
         }
 
         /** Returns the meta page. Valid after the last step. */

@@ -21,7 +21,7 @@ public final class MalformedDatabaseException extends IOException {
         super(message, cause);
     }
 
-    static MalformedDatabaseException at(long page, String what) {
-        return new MalformedDatabaseException("page " + page + " is damaged: " + what);
+    static MalformedDatabaseException forPage(long page, String description) {
+        return new MalformedDatabaseException("page " + page + " is damaged: " + description);
     }
 }

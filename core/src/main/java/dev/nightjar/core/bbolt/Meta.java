@@ -34,36 +34,38 @@ record Meta(int pageBytes, long root, long freeList, long pages, long transactio
     private static final int CHECKSUM = 56;
     private static final long FNV_OFFSET_BASIS = 0xcbf29ce484222325L;
     private static final long FNV_PRIME = 0x100000001b3L;
-    private static final int LEAST_PAGE_BYTES = 1 << 10;
-    static final int MOST_PAGE_BYTES = 1 << 24;
+    private static final int MIN_PAGE_BYTES = 1 << 10;
+    static final int MAX_PAGE_BYTES = 1 << 24;
 
     /** Writes the content without the page header. */
-    void encode(ByteBuffer target, int at) {
+    void encode(ByteBuffer target, int pos) {
         ByteBuffer bytes = target.duplicate().order(ByteOrder.LITTLE_ENDIAN);
-        bytes.putInt(at, MAGIC).putInt(at + 4, VERSION).putInt(at + 8, pageBytes);
-        bytes.putLong(at + 16, root).putLong(at + 32, freeList).putLong(at + 40, pages);
-        bytes.putLong(at + 48, transaction);
-        bytes.putLong(at + CHECKSUM, checksum(MemorySegment.ofBuffer(bytes.clear()), at));
+        bytes.putInt(pos, MAGIC).putInt(pos + 4, VERSION).putInt(pos + 8, pageBytes);
+        bytes.putLong(pos + 16, root).putLong(pos + 32, freeList).putLong(pos + 40, pages);
+        bytes.putLong(pos + 48, transaction);
+        bytes.putLong(pos + CHECKSUM, checksum(MemorySegment.ofBuffer(bytes.clear()), pos));
     }
 
     /** Decodes the meta page at a file offset, or returns null if it is invalid. */
     static @Nullable Meta decode(MemorySegment file, long page) {
-        long at = page + Page.HEAD_BYTES;
-        if (file.byteSize() - at < BYTES || file.get(Page.INT, at) != MAGIC || file.get(Page.INT, at + 4) != VERSION) {
+        long pos = page + Page.HEADER_BYTES;
+        if (file.byteSize() - pos < BYTES
+                || file.get(Page.INT, pos) != MAGIC
+                || file.get(Page.INT, pos + 4) != VERSION) {
             return null;
         }
-        int pageBytes = file.get(Page.INT, at + 8);
-        boolean possible =
-                pageBytes >= LEAST_PAGE_BYTES && pageBytes <= MOST_PAGE_BYTES && Integer.bitCount(pageBytes) == 1;
-        if (file.get(Page.LONG, at + CHECKSUM) != checksum(file, at) || !possible) {
+        int pageBytes = file.get(Page.INT, pos + 8);
+        boolean validPageSize =
+                pageBytes >= MIN_PAGE_BYTES && pageBytes <= MAX_PAGE_BYTES && Integer.bitCount(pageBytes) == 1;
+        if (file.get(Page.LONG, pos + CHECKSUM) != checksum(file, pos) || !validPageSize) {
             return null;
         }
         return new Meta(
                 pageBytes,
-                file.get(Page.LONG, at + 16),
-                file.get(Page.LONG, at + 32),
-                file.get(Page.LONG, at + 40),
-                file.get(Page.LONG, at + 48));
+                file.get(Page.LONG, pos + 16),
+                file.get(Page.LONG, pos + 32),
+                file.get(Page.LONG, pos + 40),
+                file.get(Page.LONG, pos + 48));
     }
 
     /** Returns the newer of the file's valid meta pages, or null if both are invalid. */
@@ -73,7 +75,7 @@ record Meta(int pageBytes, long root, long freeList, long pages, long transactio
         if (first != null) {
             second = decode(file, first.pageBytes);
         }
-        for (int size = LEAST_PAGE_BYTES; first == null && second == null && size <= MOST_PAGE_BYTES; size *= 2) {
+        for (int size = MIN_PAGE_BYTES; first == null && second == null && size <= MAX_PAGE_BYTES; size *= 2) {
             Meta found = decode(file, size);
             second = found != null && found.pageBytes == size ? found : null;
         }

@@ -24,7 +24,7 @@ import java.nio.ByteOrder;
  */
 record Page(long id, MemorySegment bytes, int flags, int count) {
 
-    static final int HEAD_BYTES = 16;
+    static final int HEADER_BYTES = 16;
 
     static final int ELEMENT_BYTES = 16;
 
@@ -40,7 +40,7 @@ record Page(long id, MemorySegment bytes, int flags, int count) {
     static final int BUCKET = 1;
 
     /** A bucket header holds the root page and a sequence number, which etcd does not use. */
-    static final int BUCKET_HEAD_BYTES = 16;
+    static final int BUCKET_HEADER_BYTES = 16;
 
     static final int ID = 0;
 
@@ -61,10 +61,10 @@ record Page(long id, MemorySegment bytes, int flags, int count) {
         int flags = Short.toUnsignedInt(bytes.get(SHORT, FLAGS));
         int count = Short.toUnsignedInt(bytes.get(SHORT, COUNT));
         if (flags != LEAF && flags != BRANCH) {
-            throw MalformedDatabaseException.at(id, "it is neither a branch nor a leaf");
+            throw MalformedDatabaseException.forPage(id, "it is neither a branch nor a leaf");
         }
-        if (HEAD_BYTES + (long) ELEMENT_BYTES * count > bytes.byteSize()) {
-            throw MalformedDatabaseException.at(id, "it is too small for its " + count + " elements");
+        if (HEADER_BYTES + (long) ELEMENT_BYTES * count > bytes.byteSize()) {
+            throw MalformedDatabaseException.forPage(id, "it is too small for its " + count + " elements");
         }
         return new Page(id, bytes, flags, count);
     }
@@ -74,38 +74,38 @@ record Page(long id, MemorySegment bytes, int flags, int count) {
     }
 
     private static long element(int index) {
-        return HEAD_BYTES + (long) ELEMENT_BYTES * index;
+        return HEADER_BYTES + (long) ELEMENT_BYTES * index;
     }
 
-    private long number(int index, int field) {
+    private long unsignedField(int index, int field) {
         return Integer.toUnsignedLong(bytes.get(INT, element(index) + field));
     }
 
     /** Returns a key. Like bbolt, accepts keys above the write limit, which backups by earlier versions may contain. */
     byte[] key(int index) throws MalformedDatabaseException {
         int field = isLeaf() ? 4 : 0;
-        long length = number(index, field + 4);
-        return part(element(index) + number(index, field), length).toArray(ValueLayout.JAVA_BYTE);
+        long length = unsignedField(index, field + 4);
+        return slice(element(index) + unsignedField(index, field), length).toArray(ValueLayout.JAVA_BYTE);
     }
 
     /** Returns a view of a leaf element's value. */
     MemorySegment value(int index) throws MalformedDatabaseException {
-        return part(element(index) + number(index, 4) + number(index, 8), number(index, 12));
+        return slice(element(index) + unsignedField(index, 4) + unsignedField(index, 8), unsignedField(index, 12));
     }
 
-    private MemorySegment part(long start, long length) throws MalformedDatabaseException {
+    private MemorySegment slice(long start, long length) throws MalformedDatabaseException {
         if (start + length > bytes.byteSize() || length > Integer.MAX_VALUE) {
-            throw MalformedDatabaseException.at(id, "an element extends past its end");
+            throw MalformedDatabaseException.forPage(id, "an element extends past its end");
         }
         return bytes.asSlice(start, length);
     }
 
     boolean isBucket(int index) {
-        return (number(index, 0) & BUCKET) != 0;
+        return (unsignedField(index, 0) & BUCKET) != 0;
     }
 
     /** Returns the page that a branch element points to. */
-    long below(int index) {
+    long child(int index) {
         return bytes.get(LONG, element(index) + 8);
     }
 }

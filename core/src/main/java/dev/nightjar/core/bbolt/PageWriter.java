@@ -21,21 +21,21 @@ final class PageWriter {
     /** A buffer that has grown beyond this is dropped once it is consumed. */
     private static final int RETAINED_BYTES = 1 << 20;
 
-    private static final int FIRST_BYTES = 16 * PAGE_BYTES;
+    private static final int INITIAL_BYTES = 16 * PAGE_BYTES;
 
-    private final boolean onlyCounts;
+    private final boolean countOnly;
     private long nextId = META_PAGES;
 
     /** The encoded bytes that have not been consumed, up to {@link #length}. */
-    private byte[] bytes = new byte[FIRST_BYTES];
+    private byte[] bytes = new byte[INITIAL_BYTES];
 
     /** A little-endian view of {@link #bytes}. */
-    private ByteBuffer buffer = numbers(bytes);
+    private ByteBuffer buffer = littleEndian(bytes);
 
     private int length;
 
-    PageWriter(boolean onlyCounts) {
-        this.onlyCounts = onlyCounts;
+    PageWriter(boolean countOnly) {
+        this.countOnly = countOnly;
     }
 
     /** A branch element. */
@@ -46,19 +46,19 @@ final class PageWriter {
         }
 
         @Override
-        public void writeValue(byte[] target, int at) {}
+        public void writeValue(byte[] target, int pos) {}
     }
 
     /** A leaf element whose value is a bucket header. */
-    record BucketHead(byte[] key, byte[] value) implements Pair {
+    record BucketHeader(byte[] key, byte[] value) implements Pair {
         @Override
         public int valueLength() {
             return value.length;
         }
 
         @Override
-        public void writeValue(byte[] target, int at) {
-            System.arraycopy(value, 0, target, at, value.length);
+        public void writeValue(byte[] target, int pos) {
+            System.arraycopy(value, 0, target, pos, value.length);
         }
     }
 
@@ -82,20 +82,20 @@ final class PageWriter {
     }
 
     /** Empties the buffer after its content has been consumed. */
-    void taken() {
+    void clear() {
         length = 0;
         if (bytes.length > RETAINED_BYTES) {
-            bytes = new byte[FIRST_BYTES];
-            buffer = numbers(bytes);
+            bytes = new byte[INITIAL_BYTES];
+            buffer = littleEndian(bytes);
         }
     }
 
-    void metaPages(Meta meta) {
+    void writeMetaPages(Meta meta) {
         for (int id = 0; id < META_PAGES; id++) {
-            int start = room(PAGE_BYTES);
-            head(start, id, Page.META, 0);
+            int start = reserve(PAGE_BYTES);
+            writeHeader(start, id, Page.META, 0);
             new Meta(meta.pageBytes(), meta.root(), meta.freeList(), meta.pages(), meta.transaction() - id)
-                    .encode(buffer, start + Page.HEAD_BYTES);
+                    .encode(buffer, start + Page.HEADER_BYTES);
         }
     }
 
@@ -106,57 +106,57 @@ final class PageWriter {
      */
     long page(int flags, List<Pair> elements, long elementBytes) {
         long id = nextId;
-        long count = Math.ceilDiv(Page.HEAD_BYTES + elementBytes, PAGE_BYTES);
+        long count = Math.ceilDiv(Page.HEADER_BYTES + elementBytes, PAGE_BYTES);
         nextId += count;
-        if (!onlyCounts) {
-            int start = room(Math.toIntExact(count * PAGE_BYTES));
-            head(start, id, flags, elements.size());
+        if (!countOnly) {
+            int start = reserve(Math.toIntExact(count * PAGE_BYTES));
+            writeHeader(start, id, flags, elements.size());
             buffer.putInt(start + Page.OVERFLOW, (int) count - 1);
-            elements(flags, start + Page.HEAD_BYTES, elements);
+            elements(flags, start + Page.HEADER_BYTES, elements);
         }
         return id;
     }
 
     private void elements(int flags, int start, List<Pair> elements) {
-        int at = start;
+        int pos = start;
         int data = start + Page.ELEMENT_BYTES * elements.size();
         for (Pair element : elements) {
             byte[] key = element.key();
             int valueLength = element.valueLength();
             if (flags == Page.BRANCH) {
-                buffer.putInt(at, data - at).putInt(at + 4, key.length);
-                buffer.putLong(at + 8, ((Child) element).page());
+                buffer.putInt(pos, data - pos).putInt(pos + 4, key.length);
+                buffer.putLong(pos + 8, ((Child) element).page());
             } else {
-                buffer.putInt(at, element instanceof BucketHead ? Page.BUCKET : 0);
-                buffer.putInt(at + 4, data - at).putInt(at + 8, key.length).putInt(at + 12, valueLength);
+                buffer.putInt(pos, element instanceof BucketHeader ? Page.BUCKET : 0);
+                buffer.putInt(pos + 4, data - pos).putInt(pos + 8, key.length).putInt(pos + 12, valueLength);
             }
             buffer.put(data, key);
             element.writeValue(bytes, data + key.length);
             data += key.length + valueLength;
-            at += Page.ELEMENT_BYTES;
+            pos += Page.ELEMENT_BYTES;
         }
     }
 
-    private void head(int start, long id, int flags, int count) {
+    private void writeHeader(int start, long id, int flags, int count) {
         buffer.putLong(start + Page.ID, id);
         buffer.putShort(start + Page.FLAGS, (short) flags);
         buffer.putShort(start + Page.COUNT, (short) count);
     }
 
     /** Appends zeros to the buffer and returns their offset. */
-    private int room(int more) {
+    private int reserve(int count) {
         int start = length;
-        int end = Math.addExact(start, more);
+        int end = Math.addExact(start, count);
         if (end > bytes.length) {
             bytes = Arrays.copyOf(bytes, Math.clamp(2L * bytes.length, end, Integer.MAX_VALUE - 8));
-            buffer = numbers(bytes);
+            buffer = littleEndian(bytes);
         }
         Arrays.fill(bytes, start, end, (byte) 0);
         length = end;
         return start;
     }
 
-    private static ByteBuffer numbers(byte[] bytes) {
+    private static ByteBuffer littleEndian(byte[] bytes) {
         return ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
     }
 }

@@ -21,7 +21,7 @@ import java.util.List;
  */
 final class TreeWriter {
 
-    private static final int LEAST_BELOW_BRANCH = 2;
+    private static final int MIN_BRANCH_CHILDREN = 2;
 
     /** A page counts as full only if at most this fraction (1/n) of it is unused. */
     private static final int EMPTY_DIVISOR = 8;
@@ -36,7 +36,7 @@ final class TreeWriter {
     /** The buffered pages at one height; leaves are at 0. */
     private static final class Level {
         private final int flags;
-        private final int least;
+        private final int minElements;
 
         /** Elements of the full page that is held back, if any. */
         private List<Pair> full = new ArrayList<>();
@@ -47,14 +47,16 @@ final class TreeWriter {
 
         Level(int height) {
             flags = height == 0 ? Page.LEAF : Page.BRANCH;
-            least = height == 0 ? 1 : LEAST_BELOW_BRANCH;
+            minElements = height == 0 ? 1 : MIN_BRANCH_CHILDREN;
         }
 
         /** Large elements extend a page with overflow pages until little of it is unused. */
-        private boolean hasRoomFor(long bytes) {
-            long used = Page.HEAD_BYTES + openBytes;
-            long whole = Math.ceilDiv(used, PageWriter.PAGE_BYTES) * PageWriter.PAGE_BYTES;
-            return open.size() < least || used + bytes <= whole || (whole - used) * EMPTY_DIVISOR > whole;
+        private boolean fits(long bytes) {
+            long used = Page.HEADER_BYTES + openBytes;
+            long allocated = Math.ceilDiv(used, PageWriter.PAGE_BYTES) * PageWriter.PAGE_BYTES;
+            return open.size() < minElements
+                    || used + bytes <= allocated
+                    || (allocated - used) * EMPTY_DIVISOR > allocated;
         }
     }
 
@@ -68,7 +70,7 @@ final class TreeWriter {
         }
         Level level = levels.get(height);
         long bytes = PageWriter.bytes(element);
-        if (!level.hasRoomFor(bytes)) {
+        if (!level.fits(bytes)) {
             writeFull(height, level);
             List<Pair> free = level.full;
             level.full = level.open;
@@ -94,7 +96,7 @@ final class TreeWriter {
     long finish() {
         for (int height = 0; height < levels.size(); height++) {
             Level level = levels.get(height);
-            if (!level.full.isEmpty() && level.open.size() < level.least) {
+            if (!level.full.isEmpty() && level.open.size() < level.minElements) {
                 level.full.addAll(level.open);
                 level.open = level.full;
                 level.openBytes += level.fullBytes;

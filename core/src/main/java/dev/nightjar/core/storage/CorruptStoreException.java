@@ -12,13 +12,13 @@ public class CorruptStoreException extends IOException {
     private static final long serialVersionUID = 1L;
     private final String file;
     private final long offset;
-    private final String what;
+    private final String description;
 
-    public CorruptStoreException(Path file, long offset, String what) {
-        super(file + ", offset " + offset + ": " + what);
+    public CorruptStoreException(Path file, long offset, String description) {
+        super(file + ", offset " + offset + ": " + description);
         this.file = file.toString();
         this.offset = offset;
-        this.what = what;
+        this.description = description;
     }
 
     public String file() {
@@ -32,6 +32,6 @@ public class CorruptStoreException extends IOException {
 
     /** Returns the message without file and offset. */
     public String what() {
-        return what;
+        return description;
     }
 }

@@ -45,14 +45,14 @@ public final class Frame {
      * Owns an oversized buffer. Arenas are exempt from the direct memory limit, so a committed batch can be applied
      * with any heap size.
      */
-    private @Nullable Arena memory;
+    private @Nullable Arena arena;
 
     private int length = FrameFormat.HEADER_BYTES;
     private int count;
     private long base;
     private long rowBytes;
-    private long rowsBegunPlace;
-    private boolean resetsRows;
+    private long rewriteStartAddress;
+    private boolean endsRewrite;
 
     public Frame() {
         this(MAX_BYTES);
@@ -69,15 +69,15 @@ public final class Frame {
         length = FrameFormat.HEADER_BYTES;
         count = 0;
         rowBytes = 0;
-        rowsBegunPlace = 0;
-        resetsRows = false;
+        rewriteStartAddress = 0;
+        endsRewrite = false;
     }
 
     /** Frees an oversized buffer, which discards its records. */
     public void release() {
-        Arena large = memory;
+        Arena large = arena;
         if (large != null) {
-            memory = null;
+            arena = null;
             buffer = allocate(INITIAL_BYTES);
             large.close();
         }
@@ -89,13 +89,13 @@ public final class Frame {
     }
 
     /** Returns the address of this frame's {@link RecordType#ROWS_BEGUN} record, or 0 if it has none. */
-    public long rowsBegunPlace() {
-        return rowsBegunPlace;
+    public long rewriteStartAddress() {
+        return rewriteStartAddress;
     }
 
     /** Returns whether this frame has a {@link RecordType#ROWS_RESET} record. */
-    public boolean resetsRows() {
-        return resetsRows;
+    public boolean endsRewrite() {
+        return endsRewrite;
     }
 
     /** Returns the address of the frame. */
@@ -122,32 +122,32 @@ public final class Frame {
     }
 
     /** Returns whether an address is in this frame, and therefore not yet on disk. */
-    public boolean contains(long place) {
-        return place >= base && place < base + length;
+    public boolean contains(long address) {
+        return address >= base && address < base + length;
     }
 
     /** Returns a copy of a record in this frame. */
-    public StoredRecord read(long place) {
-        int at = Math.toIntExact(place - base);
-        byte[] copy = new byte[StoredRecord.HEADER_BYTES + buffer.getInt(at + StoredRecord.BODY_LENGTH)];
-        buffer.get(at, copy);
+    public StoredRecord read(long address) {
+        int pos = Math.toIntExact(address - base);
+        byte[] copy = new byte[StoredRecord.HEADER_BYTES + buffer.getInt(pos + StoredRecord.BODY_LENGTH)];
+        buffer.get(pos, copy);
         return new StoredRecord(MemorySegment.ofArray(copy), 0);
     }
 
     /** Returns a copy of the body of a record in this frame. */
-    public byte[] body(long place) {
-        int at = Math.toIntExact(place - base);
-        byte[] copy = new byte[buffer.getInt(at + StoredRecord.BODY_LENGTH)];
-        buffer.get(at + StoredRecord.HEADER_BYTES, copy);
+    public byte[] body(long address) {
+        int pos = Math.toIntExact(address - base);
+        byte[] copy = new byte[buffer.getInt(pos + StoredRecord.BODY_LENGTH)];
+        buffer.get(pos + StoredRecord.HEADER_BYTES, copy);
         return copy;
     }
 
     /** Returns the body length that {@link #put} would write. */
     public static int putLength(RecordFields fields, byte[] key, int valueLength) {
-        return withValue(prefixLength(fields, key), valueLength);
+        return bodyLength(prefixLength(fields, key), valueLength);
     }
 
-    private static int withValue(int prefixLength, int valueLength) {
+    private static int bodyLength(int prefixLength, int valueLength) {
         return valueLength == 0
                 ? prefixLength
                 : Math.addExact(prefixLength, 1 + Varint.size(valueLength) + valueLength);
@@ -167,32 +167,32 @@ public final class Frame {
     public void put(RecordFields fields, byte[] key, ByteBuffer value) {
         int valueLength = value.remaining();
         int prefix = prefixLength(fields, key);
-        int body = withValue(prefix, valueLength);
-        int at = header(RecordType.PUT, key.length, prefix, body);
-        change(fields);
-        at = keyField(at, key);
-        at = numberField(at, TAG_CREATE, fields.createRevision);
-        at = numberField(at, TAG_MOD, fields.revision);
-        at = numberField(at, TAG_VERSION, fields.version);
+        int body = bodyLength(prefix, valueLength);
+        int pos = writeHeader(RecordType.PUT, key.length, prefix, body);
+        writeChangeFields(fields);
+        pos = writeKeyField(pos, key);
+        pos = writeVarintField(pos, TAG_CREATE, fields.createRevision);
+        pos = writeVarintField(pos, TAG_MOD, fields.revision);
+        pos = writeVarintField(pos, TAG_VERSION, fields.version);
         if (fields.lease != 0) {
-            at = numberField(at, TAG_LEASE, fields.lease);
+            pos = writeVarintField(pos, TAG_LEASE, fields.lease);
         }
         if (valueLength != 0) {
-            at = numberField(at, TAG_VALUE, valueLength);
-            buffer.put(at, value, value.position(), valueLength);
+            pos = writeVarintField(pos, TAG_VALUE, valueLength);
+            buffer.put(pos, value, value.position(), valueLength);
         }
         writeChecksum();
-        added(body);
+        advance(body);
     }
 
     public void tombstone(RecordFields fields, byte[] key) {
         int body = 1 + Varint.size(key.length) + key.length + 1 + Varint.size(fields.revision);
-        int at = header(RecordType.TOMBSTONE, key.length, body, body);
-        change(fields);
-        at = keyField(at, key);
-        numberField(at, TAG_MOD, fields.revision);
+        int pos = writeHeader(RecordType.TOMBSTONE, key.length, body, body);
+        writeChangeFields(fields);
+        pos = writeKeyField(pos, key);
+        writeVarintField(pos, TAG_MOD, fields.revision);
         writeChecksum();
-        added(body);
+        advance(body);
     }
 
     /** Adds a metadata row, or its removal if {@code content} is null. */
@@ -200,38 +200,38 @@ public final class Frame {
         int contentLength = content == null ? 0 : content.length;
         int body = Math.addExact(id.length, contentLength);
         RecordType type = content == null ? RecordType.ROW_REMOVED : RecordType.ROW;
-        int at = header(type, id.length, id.length, body);
+        int pos = writeHeader(type, id.length, id.length, body);
         buffer.putShort(length + StoredRecord.ROW_TYPE, (short) rowType);
-        buffer.put(at, id);
+        buffer.put(pos, id);
         if (content != null) {
-            buffer.put(at + id.length, content);
+            buffer.put(pos + id.length, content);
         }
-        added(body);
+        advance(body);
         rowBytes += StoredRecord.HEADER_BYTES + body;
     }
 
     /** Marks the start of a rewrite of all rows. */
     public void rowsBegun() {
-        rowsBegunPlace = nextPlace();
-        mark(RecordType.ROWS_BEGUN);
+        rewriteStartAddress = nextPlace();
+        addMarker(RecordType.ROWS_BEGUN);
     }
 
     /** Marks the end of the rewrite, which makes all rows before its start obsolete. */
     public void rowsReset() {
-        resetsRows = true;
-        mark(RecordType.ROWS_RESET);
+        endsRewrite = true;
+        addMarker(RecordType.ROWS_RESET);
     }
 
-    private void mark(RecordType type) {
-        header(type, 0, 0, 0);
-        added(0);
+    private void addMarker(RecordType type) {
+        writeHeader(type, 0, 0, 0);
+        advance(0);
         rowBytes += StoredRecord.HEADER_BYTES;
     }
 
     /** Adds a copy of a record with a new checksum; the caller must verify the source. */
     public void copy(StoredRecord record) {
         int bytes = record.totalBytes();
-        ensure(bytes);
+        ensureCapacity(bytes);
         MemorySegment.copy(
                 record.memory(),
                 record.bodyOffset() - StoredRecord.HEADER_BYTES,
@@ -257,33 +257,33 @@ public final class Frame {
     }
 
     /** Writes the header fields common to all record types and returns the offset of the body. */
-    private int header(RecordType type, int keyLength, int prefixLength, int bodyLength) {
-        ensure(StoredRecord.HEADER_BYTES + (long) bodyLength);
-        int at = length;
+    private int writeHeader(RecordType type, int keyLength, int prefixLength, int bodyLength) {
+        ensureCapacity(StoredRecord.HEADER_BYTES + (long) bodyLength);
+        int pos = length;
         for (int i = 0; i < StoredRecord.KEY_LENGTH; i += Long.BYTES) {
-            buffer.putLong(at + i, 0);
+            buffer.putLong(pos + i, 0);
         }
-        buffer.put(at, type.code());
-        buffer.putInt(at + StoredRecord.KEY_LENGTH, keyLength);
-        buffer.putInt(at + StoredRecord.PREFIX_LENGTH, prefixLength);
-        buffer.putInt(at + StoredRecord.BODY_LENGTH, bodyLength);
-        return at + StoredRecord.HEADER_BYTES;
+        buffer.put(pos, type.code());
+        buffer.putInt(pos + StoredRecord.KEY_LENGTH, keyLength);
+        buffer.putInt(pos + StoredRecord.PREFIX_LENGTH, prefixLength);
+        buffer.putInt(pos + StoredRecord.BODY_LENGTH, bodyLength);
+        return pos + StoredRecord.HEADER_BYTES;
     }
 
-    private void change(RecordFields fields) {
+    private void writeChangeFields(RecordFields fields) {
         buffer.putInt(length + StoredRecord.SUB, fields.sub);
         buffer.putLong(length + StoredRecord.REVISION, fields.revision);
         buffer.putLong(length + StoredRecord.PREVIOUS_REVISION, fields.previousRevision);
-        buffer.putLong(length + StoredRecord.PREVIOUS_PLACE, fields.previousPlace);
+        buffer.putLong(length + StoredRecord.PREVIOUS_ADDRESS, fields.previousPlace);
     }
 
-    private int keyField(int position, byte[] key) {
-        int at = numberField(position, TAG_KEY, key.length);
-        buffer.put(at, key);
-        return at + key.length;
+    private int writeKeyField(int position, byte[] key) {
+        int pos = writeVarintField(position, TAG_KEY, key.length);
+        buffer.put(pos, key);
+        return pos + key.length;
     }
 
-    private int numberField(int position, byte tag, long value) {
+    private int writeVarintField(int position, byte tag, long value) {
         buffer.put(position, tag);
         return Varint.write(buffer, position + 1, value);
     }
@@ -292,13 +292,13 @@ public final class Frame {
         RecordChecksum.write(MemorySegment.ofBuffer(buffer), length, nextPlace());
     }
 
-    private void added(int bodyLength) {
+    private void advance(int bodyLength) {
         length += StoredRecord.HEADER_BYTES + bodyLength;
         count++;
     }
 
     @SuppressWarnings("MustBeClosedChecker") // closed by release, or when the buffer grows again
-    private void ensure(long bytes) {
+    private void ensureCapacity(long bytes) {
         long needed = length + bytes;
         if (needed <= buffer.capacity()) {
             return;
@@ -307,15 +307,15 @@ public final class Frame {
             throw new IllegalStateException("frame of more than " + maxBytes + " bytes");
         }
         int capacity = (int) Math.min(maxBytes, Math.max(needed, 2L * buffer.capacity()));
-        Arena outgrown = memory;
-        memory = capacity > RETAINED_BYTES ? Arena.ofShared() : null;
-        ByteBuffer larger = memory == null
+        Arena previousArena = arena;
+        arena = capacity > RETAINED_BYTES ? Arena.ofShared() : null;
+        ByteBuffer larger = arena == null
                 ? allocate(capacity)
-                : memory.allocate(capacity).asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
+                : arena.allocate(capacity).asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
         larger.put(0, buffer, 0, length);
         buffer = larger;
-        if (outgrown != null) {
-            outgrown.close();
+        if (previousArena != null) {
+            previousArena.close();
         }
     }
 

@@ -52,10 +52,10 @@ public final class FrameFormat {
         }
     }
 
-    public record Origin(long storeId, long place) {
-        private void feed(CRC32C crc) {
+    public record Origin(long storeId, long address) {
+        private void updateChecksum(CRC32C crc) {
             ByteBuffer bytes = ByteBuffer.allocate(2 * Long.BYTES).order(ByteOrder.LITTLE_ENDIAN);
-            crc.update(bytes.putLong(storeId).putLong(place).flip());
+            crc.update(bytes.putLong(storeId).putLong(address).flip());
         }
     }
 
@@ -75,7 +75,7 @@ public final class FrameFormat {
         crc.update(target.duplicate().limit(length).position(HEADER_BYTES));
         target.putInt(PAYLOAD_CRC, (int) crc.getValue());
         crc.reset();
-        origin.feed(crc);
+        origin.updateChecksum(crc);
         crc.update(target.duplicate().limit(HEADER_BYTES).position(LENGTH));
         target.putInt(HEADER_CRC, (int) crc.getValue());
     }
@@ -89,26 +89,26 @@ public final class FrameFormat {
 
     /** Returns the header at the buffer's position, or null if it is invalid or has another origin. */
     public static @Nullable Header readHeader(ByteBuffer buffer, Origin origin) {
-        int at = buffer.position();
+        int pos = buffer.position();
         int limit = buffer.limit();
-        if (limit - at < HEADER_BYTES || buffer.getInt(at) != MAGIC) {
+        if (limit - pos < HEADER_BYTES || buffer.getInt(pos) != MAGIC) {
             return null;
         }
         CRC32C crc = new CRC32C();
-        origin.feed(crc);
-        crc.update(buffer.limit(at + HEADER_BYTES).position(at + LENGTH));
-        buffer.limit(limit).position(at);
-        int length = buffer.getInt(at + LENGTH);
-        int count = buffer.getInt(at + COUNT);
-        if (buffer.getInt(at + HEADER_CRC) != (int) crc.getValue() || length < 0 || count < 0) {
+        origin.updateChecksum(crc);
+        crc.update(buffer.limit(pos + HEADER_BYTES).position(pos + LENGTH));
+        buffer.limit(limit).position(pos);
+        int length = buffer.getInt(pos + LENGTH);
+        int count = buffer.getInt(pos + COUNT);
+        if (buffer.getInt(pos + HEADER_CRC) != (int) crc.getValue() || length < 0 || count < 0) {
             return null;
         }
         FrameInfo info = new FrameInfo(
-                buffer.getLong(at + APPLIED_INDEX),
-                buffer.getLong(at + APPLIED_TERM),
-                buffer.getLong(at + REVISION),
-                buffer.getLong(at + COMPACTED));
-        return new Header(length, count, info, buffer.getLong(at + SYNCED));
+                buffer.getLong(pos + APPLIED_INDEX),
+                buffer.getLong(pos + APPLIED_TERM),
+                buffer.getLong(pos + REVISION),
+                buffer.getLong(pos + COMPACTED));
+        return new Header(length, count, info, buffer.getLong(pos + SYNCED));
     }
 
     /** Returns whether the payload matches its checksum and consists of well-formed records. */
@@ -120,21 +120,21 @@ public final class FrameFormat {
     /**
      * Validates the payload of the frame at the buffer's position.
      *
-     * @param known skips the record structure, for bytes that have been validated before
+     * @param checksumOnly skips the record structure, for bytes that have been validated before
      */
-    public static boolean isPayloadValid(ByteBuffer buffer, Header header, boolean known) {
-        int at = buffer.position();
+    public static boolean isPayloadValid(ByteBuffer buffer, Header header, boolean checksumOnly) {
+        int pos = buffer.position();
         int limit = buffer.limit();
-        if (header.totalBytes() > limit - at) {
+        if (header.totalBytes() > limit - pos) {
             return false;
         }
-        int payload = at + HEADER_BYTES;
+        int payload = pos + HEADER_BYTES;
         CRC32C crc = new CRC32C();
         crc.update(buffer.limit(payload + header.payloadLength).position(payload));
-        buffer.limit(limit).position(at);
-        return buffer.getInt(at + PAYLOAD_CRC) == (int) crc.getValue()
-                && (known
-                        || isFilled(
+        buffer.limit(limit).position(pos);
+        return buffer.getInt(pos + PAYLOAD_CRC) == (int) crc.getValue()
+                && (checksumOnly
+                        || hasWellFormedRecords(
                                 buffer.slice(payload, header.payloadLength).order(ByteOrder.LITTLE_ENDIAN),
                                 header.count));
     }
@@ -154,15 +154,15 @@ public final class FrameFormat {
     }
 
     /** Returns whether exactly {@code count} well-formed records fill the payload. */
-    private static boolean isFilled(ByteBuffer payload, int count) {
-        int at = 0;
+    private static boolean hasWellFormedRecords(ByteBuffer payload, int count) {
+        int pos = 0;
         for (int i = 0; i < count; i++) {
-            int bytes = StoredRecord.wellFormedBytes(payload, at);
+            int bytes = StoredRecord.wellFormedBytes(payload, pos);
             if (bytes < 0) {
                 return false;
             }
-            at += bytes;
+            pos += bytes;
         }
-        return at == payload.limit();
+        return pos == payload.limit();
     }
 }

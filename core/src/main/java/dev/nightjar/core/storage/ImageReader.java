@@ -7,8 +7,8 @@ package dev.nightjar.core.storage;
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
-import dev.nightjar.core.storage.ImageFormat.ImageEnd;
-import dev.nightjar.core.storage.ImageFormat.ImageHead;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotFooter;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotHeader;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -21,9 +21,9 @@ public final class ImageReader implements AutoCloseable {
     private final FileHandle file;
     private final Path path;
     private final long size;
-    private final ImageHead head;
-    private final ImageEnd end;
-    private ByteBuffer buffer = ImageFormat.allocate(1 << 20);
+    private final SnapshotHeader header;
+    private final SnapshotFooter footer;
+    private ByteBuffer buffer = IndexSnapshotFormat.allocate(1 << 20);
     private long offset;
     private int number;
     private int kind;
@@ -32,26 +32,26 @@ public final class ImageReader implements AutoCloseable {
         this.file = file;
         this.path = path;
         this.size = file.size();
-        ByteBuffer start = read(0, ImageFormat.FILE_HEADER_BYTES);
+        ByteBuffer start = read(0, IndexSnapshotFormat.FILE_HEADER_BYTES);
         int version = start.getInt(Long.BYTES);
-        if (start.getLong(0) != ImageFormat.MAGIC || version <= 0 || version > ImageFormat.VERSION) {
+        if (start.getLong(0) != IndexSnapshotFormat.MAGIC || version <= 0 || version > IndexSnapshotFormat.VERSION) {
             throw new CorruptStoreException(path, 0, "not an index snapshot of a supported version");
         }
-        if (version < ImageFormat.VERSION) {
-            throw new OldImageException(path);
+        if (version < IndexSnapshotFormat.VERSION) {
+            throw new OutdatedFormatException(path);
         }
-        offset = ImageFormat.FILE_HEADER_BYTES;
+        offset = IndexSnapshotFormat.FILE_HEADER_BYTES;
         // Every checksum covers the store ID, which is the first field of the header.
         ByteBuffer chunk = readChunk();
-        check(chunk, chunk.getLong(ImageFormat.CHUNK_HEADER_BYTES), ImageFormat.HEAD);
-        this.head = ImageHead.decode(chunk.position(ImageFormat.CHUNK_HEADER_BYTES));
-        long behindHead = offset;
-        offset = size - ImageFormat.CHUNK_HEADER_BYTES - ImageEnd.BYTES;
+        check(chunk, chunk.getLong(IndexSnapshotFormat.CHUNK_HEADER_BYTES), IndexSnapshotFormat.HEADER_KIND);
+        this.header = SnapshotHeader.decode(chunk.position(IndexSnapshotFormat.CHUNK_HEADER_BYTES));
+        long firstChunkOffset = offset;
+        offset = size - IndexSnapshotFormat.CHUNK_HEADER_BYTES - SnapshotFooter.BYTES;
         ByteBuffer last = readChunk();
-        number = last.getInt(ImageFormat.NUMBER);
-        check(last, head.storeId(), ImageFormat.END);
-        this.end = ImageEnd.decode(last.position(ImageFormat.CHUNK_HEADER_BYTES));
-        offset = behindHead;
+        number = last.getInt(IndexSnapshotFormat.NUMBER);
+        check(last, header.storeId(), IndexSnapshotFormat.FOOTER_KIND);
+        this.footer = SnapshotFooter.decode(last.position(IndexSnapshotFormat.CHUNK_HEADER_BYTES));
+        offset = firstChunkOffset;
         number = 1;
     }
 
@@ -75,22 +75,22 @@ public final class ImageReader implements AutoCloseable {
         }
     }
 
-    public ImageHead head() {
-        return head;
+    public SnapshotHeader header() {
+        return header;
     }
 
-    public ImageEnd end() {
-        return end;
+    public SnapshotFooter footer() {
+        return footer;
     }
 
     /** Returns the revision at or below which the snapshot holds no superseded changes. */
     public long forgottenRevision() {
-        return head.forgottenRevision();
+        return header.indexCompactedRevision();
     }
 
     /** Returns the newest revision that the snapshot is guaranteed to cover. */
     public long revision() {
-        return head.revision();
+        return header.revision();
     }
 
     public long sizeBytes() {
@@ -104,14 +104,14 @@ public final class ImageReader implements AutoCloseable {
      */
     public @Nullable ByteBuffer next() throws IOException {
         ByteBuffer chunk = readChunk();
-        int next = chunk.getInt(ImageFormat.KIND);
-        check(chunk, head.storeId(), next);
+        int next = chunk.getInt(IndexSnapshotFormat.KIND);
+        check(chunk, header.storeId(), next);
         number++;
-        if (next == ImageFormat.END) {
+        if (next == IndexSnapshotFormat.FOOTER_KIND) {
             return null;
         }
         kind = next;
-        return chunk.position(ImageFormat.CHUNK_HEADER_BYTES);
+        return chunk.position(IndexSnapshotFormat.CHUNK_HEADER_BYTES);
     }
 
     /** Returns the kind of the chunk last returned by {@link #next}. */
@@ -120,21 +120,22 @@ public final class ImageReader implements AutoCloseable {
     }
 
     /** Returns an exception for corruption at the current offset. */
-    public CorruptStoreException damaged(String what) {
-        return new CorruptStoreException(path, offset, what);
+    public CorruptStoreException damaged(String description) {
+        return new CorruptStoreException(path, offset, description);
     }
 
-    private void check(ByteBuffer chunk, long storeId, int wantedKind) throws CorruptStoreException {
-        if (chunk.getInt(ImageFormat.CRC) != ImageFormat.crc(chunk.position(0), storeId)
-                || chunk.getInt(ImageFormat.KIND) != wantedKind
-                || chunk.getInt(ImageFormat.NUMBER) != number) {
+    private void check(ByteBuffer chunk, long storeId, int expectedKind) throws CorruptStoreException {
+        if (chunk.getInt(IndexSnapshotFormat.CRC) != IndexSnapshotFormat.crc(chunk.position(0), storeId)
+                || chunk.getInt(IndexSnapshotFormat.KIND) != expectedKind
+                || chunk.getInt(IndexSnapshotFormat.NUMBER) != number) {
             throw damaged("a chunk does not match its checksum");
         }
     }
 
     private ByteBuffer readChunk() throws IOException {
-        ByteBuffer start = read(offset, ImageFormat.CHUNK_HEADER_BYTES);
-        long length = Integer.toUnsignedLong(start.getInt(ImageFormat.LENGTH)) + ImageFormat.CHUNK_HEADER_BYTES;
+        ByteBuffer start = read(offset, IndexSnapshotFormat.CHUNK_HEADER_BYTES);
+        long length = Integer.toUnsignedLong(start.getInt(IndexSnapshotFormat.LENGTH))
+                + IndexSnapshotFormat.CHUNK_HEADER_BYTES;
         if (length > Math.min(size - offset, Integer.MAX_VALUE)) {
             throw damaged("a chunk is longer than the file");
         }
@@ -148,7 +149,7 @@ public final class ImageReader implements AutoCloseable {
             throw new CorruptStoreException(path, Math.max(from, 0), "the file is too short");
         }
         if (length > buffer.capacity()) {
-            buffer = ImageFormat.allocate(Math.max(length, 2 * buffer.capacity()));
+            buffer = IndexSnapshotFormat.allocate(Math.max(length, 2 * buffer.capacity()));
         }
         buffer.clear().limit(length);
         if (file.readFully(buffer, from) < length) {
@@ -163,10 +164,10 @@ public final class ImageReader implements AutoCloseable {
     }
 
     /** The snapshot has an older format. It is unusable, but the store is not corrupt. */
-    public static final class OldImageException extends CorruptStoreException {
+    public static final class OutdatedFormatException extends CorruptStoreException {
         private static final long serialVersionUID = 1L;
 
-        OldImageException(Path file) {
+        OutdatedFormatException(Path file) {
             super(
                     file,
                     0,

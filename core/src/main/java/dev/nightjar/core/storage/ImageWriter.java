@@ -7,8 +7,8 @@ package dev.nightjar.core.storage;
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
-import dev.nightjar.core.storage.ImageFormat.ImageEnd;
-import dev.nightjar.core.storage.ImageFormat.ImageHead;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotFooter;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotHeader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -24,35 +24,35 @@ public final class ImageWriter {
     private final Committer committer;
     private final Path path;
     private final FileHandle file;
-    private final ImageHead head;
-    private ByteBuffer chunk = ImageFormat.allocate(1 << 20);
+    private final SnapshotHeader header;
+    private ByteBuffer chunk = IndexSnapshotFormat.allocate(1 << 20);
     private long end;
     private int number;
 
     /** The steps of {@link #finish} that involve the log. */
     public interface Committer {
         /** Makes the log durable and returns how far it reaches. */
-        ImageEnd syncLog() throws IOException;
+        SnapshotFooter syncLog() throws IOException;
 
         /** Makes the complete, durable file the current index snapshot. */
         void install(long sizeBytes) throws IOException;
     }
 
-    public ImageWriter(FileSystem files, Path path, ImageHead head, Committer committer) throws IOException {
+    public ImageWriter(FileSystem files, Path path, SnapshotHeader header, Committer committer) throws IOException {
         this.files = files;
         this.path = path;
-        this.head = head;
+        this.header = header;
         this.committer = committer;
         files.deleteIfExists(path);
         this.file = files.open(path, OpenMode.CREATE_NEW);
-        boolean begun = false;
+        boolean started = false;
         try {
-            file.writeFully(ImageFormat.fileHeader(), 0);
-            end = ImageFormat.FILE_HEADER_BYTES;
-            write(ImageFormat.HEAD, head.encode());
-            begun = true;
+            file.writeFully(IndexSnapshotFormat.fileHeader(), 0);
+            end = IndexSnapshotFormat.FILE_HEADER_BYTES;
+            write(IndexSnapshotFormat.HEADER_KIND, header.encode());
+            started = true;
         } finally {
-            if (!begun) {
+            if (!started) {
                 abandon();
             }
         }
@@ -65,13 +65,13 @@ public final class ImageWriter {
      */
     public void write(int kind, ByteBuffer payload) throws IOException {
         int length = payload.remaining();
-        if (length > chunk.capacity() - ImageFormat.CHUNK_HEADER_BYTES) {
-            chunk = ImageFormat.allocate(
-                    Math.addExact(Math.max(length, 2 * chunk.capacity()), ImageFormat.CHUNK_HEADER_BYTES));
+        if (length > chunk.capacity() - IndexSnapshotFormat.CHUNK_HEADER_BYTES) {
+            chunk = IndexSnapshotFormat.allocate(
+                    Math.addExact(Math.max(length, 2 * chunk.capacity()), IndexSnapshotFormat.CHUNK_HEADER_BYTES));
         }
         chunk.clear();
         chunk.putInt(length).putInt(0).putInt(kind).putInt(number).put(payload).flip();
-        chunk.putInt(ImageFormat.CRC, ImageFormat.crc(chunk, head.storeId()));
+        chunk.putInt(IndexSnapshotFormat.CRC, IndexSnapshotFormat.crc(chunk, header.storeId()));
         file.writeFully(chunk, end);
         end += chunk.limit();
         number++;
@@ -79,7 +79,7 @@ public final class ImageWriter {
 
     /** Syncs the log, completes the file and atomically replaces the previous snapshot. */
     public void finish() throws IOException {
-        write(ImageFormat.END, committer.syncLog().encode());
+        write(IndexSnapshotFormat.FOOTER_KIND, committer.syncLog().encode());
         file.sync();
         file.close();
         committer.install(end);

@@ -50,7 +50,7 @@ public interface RecordStore extends AutoCloseable {
     int scrubStep() throws IOException;
 
     /** Counts an unreachable record as garbage. Returns its size in bytes, or 0 if its file is gone. */
-    long release(long place);
+    long release(long address);
 
     /**
      * Runs one bounded step of a segment merge, which reclaims the space of released records.
@@ -59,7 +59,7 @@ public interface RecordStore extends AutoCloseable {
      * @throws java.io.UncheckedIOException if a source segment is corrupt
      * @throws IOException if the output cannot be written; no data is lost, and the merge may be retried
      */
-    boolean packStep(Owner owner) throws IOException;
+    boolean packStep(Owner index) throws IOException;
 
     /** Returns whether the log has grown enough to justify a new index snapshot. */
     boolean isImageDue();
@@ -68,7 +68,7 @@ public interface RecordStore extends AutoCloseable {
     long bytesBehindImage();
 
     /** Completes or aborts the current merge, so that every record has exactly one address. */
-    void settle(Owner owner) throws IOException;
+    void settle(Owner index) throws IOException;
 
     /** Returns whether a merge is in progress. */
     boolean isPacking();
@@ -76,9 +76,9 @@ public interface RecordStore extends AutoCloseable {
     /**
      * Starts an index snapshot. Must not be called during a merge or another index snapshot.
      *
-     * @param forgottenRevision see {@link Owner#forgottenRevision}
+     * @param indexCompactedRevision see {@link Owner#forgottenRevision}
      */
-    ImageWriter beginImage(long forgottenRevision) throws IOException;
+    ImageWriter beginImage(long indexCompactedRevision) throws IOException;
 
     /**
      * Writes a durable copy of the log, at least up to the last {@link #cut}, into an empty directory on the same file
@@ -142,7 +142,7 @@ public interface RecordStore extends AutoCloseable {
      * Durably switches to a store returned by {@link #openLater} and deletes this store's files. This store remains
      * readable until {@link #discard}. Maintenance must be idle.
      */
-    void replaceBy(RecordStore later);
+    void replaceBy(RecordStore replacement);
 
     /** Unmaps and closes the files without writing or deleting anything, regardless of open snapshots. */
     void discard() throws IOException;
@@ -159,7 +159,7 @@ public interface RecordStore extends AutoCloseable {
     interface Places {
         /** Returns the record, or null if its file has been merged away. A live record then has a new address. */
         @Nullable
-        StoredRecord read(long place);
+        StoredRecord read(long address);
 
         /**
          * Stores the lengths of the first {@code count} records in {@code lengths}.
@@ -167,11 +167,11 @@ public interface RecordStore extends AutoCloseable {
          * @param withoutValues selects {@link StoredRecord#prefixLength} instead of {@link StoredRecord#bodyLength}
          * @throws IllegalStateException if a record's file is gone
          */
-        default void lengths(long[] places, int count, boolean withoutValues, int[] lengths) {
+        default void lengths(long[] addresses, int count, boolean withoutValues, int[] lengths) {
             for (int i = 0; i < count; i++) {
-                StoredRecord record = read(places[i]);
+                StoredRecord record = read(addresses[i]);
                 if (record == null) {
-                    throw Place.gone(places[i]);
+                    throw RecordAddress.deletedFileError(addresses[i]);
                 }
                 lengths[i] = withoutValues ? record.prefixLength() : record.bodyLength();
             }
@@ -215,14 +215,14 @@ public interface RecordStore extends AutoCloseable {
     /** Receives the records during replay. */
     @FunctionalInterface
     interface Replay {
-        void record(long place, StoredRecord record);
+        void record(long address, StoredRecord record);
 
         /**
          * Reports the new address of a change that was merged after the index snapshot was written.
          *
          * @return false if the change is no longer needed
          */
-        default boolean moved(long place, StoredRecord change) {
+        default boolean moved(long address, StoredRecord change) {
             throw new IllegalStateException("replay without an index snapshot");
         }
     }
@@ -239,13 +239,13 @@ public interface RecordStore extends AutoCloseable {
         boolean isThorough();
 
         /** Returns whether a reader can still reach a change. */
-        boolean isReachable(long place, StoredRecord change);
+        boolean isReachable(long address, StoredRecord change);
 
         /**
          * Updates the address of a copied change.
          *
          * @return false if the change is no longer needed
          */
-        boolean moved(long oldPlace, long newPlace, StoredRecord change);
+        boolean moved(long oldAddress, long newAddress, StoredRecord change);
     }
 }

@@ -34,7 +34,7 @@ public final class StoredRecord {
     static final int SUB = 4;
     static final int REVISION = 8;
     static final int PREVIOUS_REVISION = 16;
-    static final int PREVIOUS_PLACE = 24;
+    static final int PREVIOUS_ADDRESS = 24;
     static final int KEY_LENGTH = 32;
     static final int PREFIX_LENGTH = 36;
     static final int BODY_LENGTH = 40;
@@ -94,14 +94,14 @@ public final class StoredRecord {
      * {@link MemorySegment}.
      */
     static int wellFormedBytes(ByteBuffer payload, int offset) {
-        int room = payload.limit() - offset - HEADER_BYTES;
-        if (room < 0 || !RecordType.isKnown(payload.get(offset))) {
+        int available = payload.limit() - offset - HEADER_BYTES;
+        if (available < 0 || !RecordType.isKnown(payload.get(offset))) {
             return -1;
         }
         int key = payload.getInt(offset + KEY_LENGTH);
         int prefix = payload.getInt(offset + PREFIX_LENGTH);
         int body = payload.getInt(offset + BODY_LENGTH);
-        return key >= 0 && key <= prefix && prefix <= body && body <= room ? HEADER_BYTES + body : -1;
+        return key >= 0 && key <= prefix && prefix <= body && body <= available ? HEADER_BYTES + body : -1;
     }
 
     public RecordType type() {
@@ -128,7 +128,7 @@ public final class StoredRecord {
 
     /** Returns the address of the key's previous record, or 0 if the key did not exist. */
     public long previousPlace() {
-        return memory.get(LONG, offset + PREVIOUS_PLACE);
+        return memory.get(LONG, offset + PREVIOUS_ADDRESS);
     }
 
     /** Returns the length of the key, or of a row's ID. */
@@ -183,8 +183,8 @@ public final class StoredRecord {
     }
 
     /** Copies the body into an array and verifies it. */
-    public void copyBody(byte[] target, int place) {
-        MemorySegment.copy(memory, ValueLayout.JAVA_BYTE, bodyOffset(), target, place, bodyLength);
+    public void copyBody(byte[] target, int targetOffset) {
+        MemorySegment.copy(memory, ValueLayout.JAVA_BYTE, bodyOffset(), target, targetOffset, bodyLength);
         verifyBody(0, bodyLength);
     }
 

@@ -23,26 +23,26 @@ public final class Varint {
 
     /** Writes a value and returns the position after it. */
     static int write(ByteBuffer target, int position, long value) {
-        long rest = value;
-        int at = position;
-        while ((rest & ~0x7fL) != 0) {
-            target.put(at++, (byte) (rest | 0x80));
-            rest >>>= 7;
+        long remaining = value;
+        int pos = position;
+        while ((remaining & ~0x7fL) != 0) {
+            target.put(pos++, (byte) (remaining | 0x80));
+            remaining >>>= 7;
         }
-        target.put(at++, (byte) rest);
-        return at;
+        target.put(pos++, (byte) remaining);
+        return pos;
     }
 
     /** Writes a value and returns the offset after it. */
     public static long write(MemorySegment target, long offset, long value) {
-        long rest = value;
-        long at = offset;
-        while ((rest & ~0x7fL) != 0) {
-            target.set(ValueLayout.JAVA_BYTE, at++, (byte) (rest | 0x80));
-            rest >>>= 7;
+        long remaining = value;
+        long pos = offset;
+        while ((remaining & ~0x7fL) != 0) {
+            target.set(ValueLayout.JAVA_BYTE, pos++, (byte) (remaining | 0x80));
+            remaining >>>= 7;
         }
-        target.set(ValueLayout.JAVA_BYTE, at++, (byte) rest);
-        return at;
+        target.set(ValueLayout.JAVA_BYTE, pos++, (byte) remaining);
+        return pos;
     }
 
     /** Reads a value, which occupies {@link #size} bytes if it is minimally encoded. */

@@ -52,7 +52,7 @@ class BackupTest {
 
     private static final String VERSION = "3.7";
     private static final int KEYS = 30;
-    private static final byte[] ONE = {};
+    private static final byte[] NO_RANGE_END = {};
 
     private final HostileFileSystem disk = new HostileFileSystem();
     private LeaseTable leases = new LeaseTable();
@@ -88,7 +88,7 @@ class BackupTest {
         WriteTxn txn = store.begin();
         for (int key = random.nextInt(KEYS); key < KEYS; key += 1 + random.nextInt(KEYS)) {
             if (random.nextInt(3) == 0) {
-                var _ = txn.delete(key(key), ONE);
+                var _ = txn.delete(key(key), NO_RANGE_END);
             } else {
                 byte[] value = new byte[random.nextInt(300)];
                 random.nextBytes(value);
@@ -99,7 +99,7 @@ class BackupTest {
         commit();
     }
 
-    private void writeMuch(Random random, int steps) throws IOException {
+    private void writeAndCompact(Random random, int steps) throws IOException {
         for (int i = 0; i < steps; i++) {
             write(random);
             if (random.nextInt(40) == 0 && store.compactedRevision() < store.currentRevision()) {
@@ -127,19 +127,19 @@ class BackupTest {
         }
     }
 
-    private static MemorySegment file(DatabaseImage image) {
+    private static MemorySegment file(DatabaseImage encoder) {
         boolean more = true;
         while (more) {
-            more = image.measure();
+            more = encoder.measure();
         }
-        ByteBuffer file = ByteBuffer.allocate(Math.toIntExact(image.sizeBytes()));
-        image.read(file);
+        ByteBuffer file = ByteBuffer.allocate(Math.toIntExact(encoder.sizeBytes()));
+        encoder.read(file);
         return MemorySegment.ofArray(file.array());
     }
 
-    private void restore(MemorySegment backup, String name, long raiseBy) throws IOException {
+    private void restore(MemorySegment backup, String name, long revisionBump) throws IOException {
         StoreRestore restore = StoreRestore.from(Database.open(backup), VERSION);
-        restore.writeHistory(SegmentLog.open(files(name)), raiseBy);
+        restore.writeHistory(SegmentLog.open(files(name)), revisionBump);
         LeaseTable restored = new LeaseTable();
         try (MvccStore fresh = MvccStore.open(SegmentLog.open(files(name)), restored)) {
             RestoredState state = new RestoredState(fresh, new Registries(fresh, restored, LoginObserver.NONE), 1, 1);
@@ -149,8 +149,8 @@ class BackupTest {
     }
 
     /** Replaces the test's store with one restored from a backup. */
-    private void replace(MemorySegment backup, String name, long raiseBy) throws IOException {
-        restore(backup, name, raiseBy);
+    private void replace(MemorySegment backup, String name, long revisionBump) throws IOException {
+        restore(backup, name, revisionBump);
         store.close();
         leases = new LeaseTable();
         store = MvccStore.open(SegmentLog.open(files(name)), leases);
@@ -164,11 +164,11 @@ class BackupTest {
     private static List<String> history(MvccStore store) {
         List<String> history = new ArrayList<>();
         history.add(store.hash(0, () -> false).toString());
-        for (long at = Math.max(1, store.compactedRevision() + 1); at <= store.publishedRevision(); at++) {
-            history.add(store.hash(at, () -> false).toString());
+        for (long pos = Math.max(1, store.compactedRevision() + 1); pos <= store.publishedRevision(); pos++) {
+            history.add(store.hash(pos, () -> false).toString());
             history.add("count "
                     + store.range(RangeQuery.range(new byte[] {0}, new byte[] {0})
-                                    .atRevision(at))
+                                    .atRevision(pos))
                             .count());
         }
         store.changes().scan(Math.max(1, store.compactedRevision()), store.publishedRevision(), change -> {
@@ -222,11 +222,11 @@ class BackupTest {
     void history_is_restored_unchanged() throws IOException {
         for (int seed = 0; seed < 8; seed++) {
             Random random = new Random(seed);
-            writeMuch(random, 300);
+            writeAndCompact(random, 300);
             List<String> before = history(store);
             MemorySegment backup = backUp();
-            SnapshotFigures figures = SnapshotFigures.read(Database.open(backup));
-            assertThat(figures.keys()).isEqualTo(store.keyCount());
+            SnapshotFigures status = SnapshotFigures.read(Database.open(backup));
+            assertThat(status.keys()).isEqualTo(store.keyCount());
             replace(backup, "restored" + seed, 0);
             assertThat(history(store)).as("seed " + seed).isEqualTo(before);
         }
@@ -235,20 +235,21 @@ class BackupTest {
     @Test
     void backup_is_isolated_from_concurrent_writes() throws IOException {
         Random random = new Random(3);
-        writeMuch(random, 300);
+        writeAndCompact(random, 300);
         List<String> before = history(store);
         MemorySegment backup;
-        try (StoreBackup taken = StoreBackup.take(store, registries)) {
-            while (taken.image().measure()) {
-                writeMuch(random, 10);
+        try (StoreBackup openBackup = StoreBackup.take(store, registries)) {
+            while (openBackup.image().measure()) {
+                writeAndCompact(random, 10);
             }
-            ByteBuffer file = ByteBuffer.allocate(Math.toIntExact(taken.image().sizeBytes()));
+            ByteBuffer file =
+                    ByteBuffer.allocate(Math.toIntExact(openBackup.image().sizeBytes()));
             while (file.hasRemaining()) {
-                taken.image().read(file.limit(Math.min(file.capacity(), file.position() + 1000)));
-                writeMuch(random, 10);
+                openBackup.image().read(file.limit(Math.min(file.capacity(), file.position() + 1000)));
+                writeAndCompact(random, 10);
                 file.limit(file.capacity());
             }
-            assertThat(taken.holdsSpace()).isTrue();
+            assertThat(openBackup.holdsSpace()).isTrue();
             backup = MemorySegment.ofArray(file.array());
         }
         while (store.compaction().forgetStep(Long.MAX_VALUE)) {
@@ -293,8 +294,8 @@ class BackupTest {
         replace(backup, "restored", 0);
         assertThat(registries.auth().view().content()).isEqualTo(auth);
         assertThat(registries.alarms().all()).containsExactly(alarm);
-        assertThat(left(-1)).isEqualTo(60_000);
-        assertThat(left(7)).as("elapsed TTL is preserved").isEqualTo(540_000);
+        assertThat(remainingMillis(-1)).isEqualTo(60_000);
+        assertThat(remainingMillis(7)).as("elapsed TTL is preserved").isEqualTo(540_000);
         assertThat(lease(7).keys()).containsExactly(key(1));
     }
 
@@ -302,19 +303,19 @@ class BackupTest {
         return Objects.requireNonNull(registries.lessor().find(id));
     }
 
-    private long left(long id) {
+    private long remainingMillis(long id) {
         return registries.lessor().remainingMillis(lease(id));
     }
 
     @Test
     void revision_bump_compacts_the_history_and_survives_another_backup() throws IOException {
-        writeMuch(new Random(5), 50);
+        writeAndCompact(new Random(5), 50);
         long before = store.publishedRevision();
         MemorySegment backup = backUp();
         replace(backup, "raised", 1000);
         assertThat(store.publishedRevision()).isEqualTo(before + 1000);
         assertThat(store.compactedRevision()).isEqualTo(before + 1000);
-        writeMuch(new Random(6), 30);
+        writeAndCompact(new Random(6), 30);
         List<String> raised = history(store);
         MemorySegment second = backUp();
         replace(second, "again", 0);
@@ -335,16 +336,16 @@ class BackupTest {
                 Pair.of("consistent_index".getBytes(UTF_8), number(9)),
                 Pair.of("finishedCompactRev".getBytes(UTF_8), revision(2)),
                 Pair.of("scheduledCompactRev".getBytes(UTF_8), revision(3)));
-        DatabaseImage image = new DatabaseImage(List.of(
+        DatabaseImage encoder = new DatabaseImage(List.of(
                 Bucket.of("auth", List.of(Pair.of("authEnabled".getBytes(UTF_8), new byte[] {1}))),
                 Bucket.of("key", changes),
                 Bucket.of("lease", List.of(Pair.of(number(7), lease))),
                 Bucket.of("meta", meta)));
-        replace(file(image), "old", 0);
+        replace(file(encoder), "old", 0);
         assertThat(store.publishedRevision()).isEqualTo(4);
         assertThat(store.compactedRevision()).isEqualTo(3);
         assertThat(history(store)).filteredOn(line -> line.contains("puts")).hasSize(2);
-        assertThat(left(7)).isEqualTo(60_000);
+        assertThat(remainingMillis(7)).isEqualTo(60_000);
         assertThat(registries.auth().view().content().enabled()).isTrue();
     }
 
@@ -374,18 +375,18 @@ class BackupTest {
     @Test
     void corrupt_snapshot_is_restored_or_rejected_with_an_io_exception() throws IOException {
         Random random = new Random(9);
-        writeMuch(random, 100);
-        byte[] whole = backUp().toArray(ValueLayout.JAVA_BYTE);
-        int refused = 0;
+        writeAndCompact(random, 100);
+        byte[] intact = backUp().toArray(ValueLayout.JAVA_BYTE);
+        int rejected = 0;
         for (int i = 0; i < 300; i++) {
-            byte[] file = whole.clone();
+            byte[] file = intact.clone();
             file[random.nextInt(file.length)] = (byte) random.nextInt(256);
             try {
                 restore(MemorySegment.ofArray(file), "changed" + i, 0);
             } catch (IOException e) {
-                refused++;
+                rejected++;
             }
         }
-        assertThat(refused).isPositive();
+        assertThat(rejected).isPositive();
     }
 }

@@ -29,11 +29,11 @@ class DatabaseTest {
     private static final int FLIPS = 20_000;
 
     /** Returns sorted random pairs. */
-    private static List<Pair> pairs(Random random, int count, int mostKeyBytes, int mostValueBytes) {
+    private static List<Pair> pairs(Random random, int count, int maxKeyBytes, int maxValueBytes) {
         TreeMap<byte[], byte[]> pairs = new TreeMap<>(Arrays::compareUnsigned);
         while (pairs.size() < count) {
-            byte[] key = new byte[4 + random.nextInt(mostKeyBytes)];
-            byte[] value = new byte[random.nextInt(mostValueBytes + 1)];
+            byte[] key = new byte[4 + random.nextInt(maxKeyBytes)];
+            byte[] value = new byte[random.nextInt(maxValueBytes + 1)];
             random.nextBytes(key);
             random.nextBytes(value);
             pairs.put(key, value);
@@ -44,18 +44,18 @@ class DatabaseTest {
     }
 
     private static byte[] write(List<Bucket> buckets) {
-        DatabaseImage image = new DatabaseImage(buckets);
+        DatabaseImage encoder = new DatabaseImage(buckets);
         int steps = 1;
-        while (image.measure()) {
+        while (encoder.measure()) {
             steps++;
         }
         assertThat(steps).isGreaterThan(buckets.size());
-        ByteBuffer file = ByteBuffer.allocate(Math.toIntExact(image.sizeBytes()) + 1);
-        for (int piece = 1; file.position() < image.sizeBytes(); piece = 3 * piece % 10_007) {
-            image.read(file.limit(Math.min(file.capacity(), file.position() + piece)));
+        ByteBuffer file = ByteBuffer.allocate(Math.toIntExact(encoder.sizeBytes()) + 1);
+        for (int chunk = 1; file.position() < encoder.sizeBytes(); chunk = 3 * chunk % 10_007) {
+            encoder.read(file.limit(Math.min(file.capacity(), file.position() + chunk)));
         }
-        image.read(file.limit(file.capacity()));
-        assertThat(file.position()).isEqualTo((int) image.sizeBytes());
+        encoder.read(file.limit(file.capacity()));
+        assertThat(file.position()).isEqualTo((int) encoder.sizeBytes());
         return Arrays.copyOf(file.array(), file.position());
     }
 
@@ -77,7 +77,7 @@ class DatabaseTest {
         return value;
     }
 
-    private static void requireEqual(List<Pair> actual, List<Pair> expected) {
+    private static void assertPairsEqual(List<Pair> actual, List<Pair> expected) {
         assertThat(actual).hasSameSizeAs(expected);
         IntStream.range(0, expected.size()).forEach(i -> {
             assertThat(actual.get(i).key()).isEqualTo(expected.get(i).key());
@@ -97,15 +97,15 @@ class DatabaseTest {
         "200, 10, 30000",
         "7, 1, 9000000"
     })
-    void buckets_round_trip(int count, int mostKeyBytes, int mostValueBytes) throws IOException {
+    void buckets_round_trip(int count, int maxKeyBytes, int maxValueBytes) throws IOException {
         Random random = new Random(count);
-        List<Pair> pairs = pairs(random, count, mostKeyBytes, mostValueBytes);
+        List<Pair> pairs = pairs(random, count, maxKeyBytes, maxValueBytes);
         List<Pair> others = pairs(random, 100, 10, 100);
         Map<String, List<Pair>> found =
                 read(write(List.of(Bucket.of("a", pairs), Bucket.of("b", others), Bucket.of("c", List.of()))));
         assertThat(found.keySet()).containsExactly("a", "b", "c");
-        requireEqual(found.getOrDefault("a", List.of()), pairs);
-        requireEqual(found.getOrDefault("b", List.of()), others);
+        assertPairsEqual(found.getOrDefault("a", List.of()), pairs);
+        assertPairsEqual(found.getOrDefault("b", List.of()), others);
         assertThat(found.get("c")).isEmpty();
     }
 
@@ -123,14 +123,14 @@ class DatabaseTest {
     void no_branch_has_a_single_child() throws IOException {
         for (int count = 1; count < 40_000; count += 1 + count / 7) {
             byte[] file = write(List.of(Bucket.of("a", pairs(new Random(count), count, 40, 60))));
-            int at = PageWriter.META_PAGES * PageWriter.PAGE_BYTES;
-            while (at < file.length) {
-                MemorySegment page = MemorySegment.ofArray(file).asSlice(at);
-                Page found = Page.of(at / PageWriter.PAGE_BYTES, page);
+            int pos = PageWriter.META_PAGES * PageWriter.PAGE_BYTES;
+            while (pos < file.length) {
+                MemorySegment page = MemorySegment.ofArray(file).asSlice(pos);
+                Page found = Page.of(pos / PageWriter.PAGE_BYTES, page);
                 assertThat(found.isLeaf() || found.count() > 1)
                         .as(count + " pairs")
                         .isTrue();
-                at += PageWriter.PAGE_BYTES * (1 + page.get(Page.INT, Page.OVERFLOW));
+                pos += PageWriter.PAGE_BYTES * (1 + page.get(Page.INT, Page.OVERFLOW));
             }
         }
     }
@@ -138,33 +138,33 @@ class DatabaseTest {
     @Test
     void corrupt_file_is_read_or_rejected_as_malformed() throws IOException {
         Random random = new Random(7);
-        byte[] whole = write(List.of(
+        byte[] intact = write(List.of(
                 Bucket.of("a", pairs(random, 300, 30, 50)),
                 Bucket.of("b", pairs(random, 5, 30, 9000)),
                 Bucket.of("c", List.of())));
-        int refused = 0;
+        int rejected = 0;
         for (int i = 0; i < FLIPS; i++) {
-            byte[] file = whole.clone();
+            byte[] file = intact.clone();
             for (int flips = 1 + random.nextInt(4); flips > 0; flips--) {
                 // Mostly in page headers, which determine the structure.
                 int page = random.nextInt(file.length / PageWriter.PAGE_BYTES) * PageWriter.PAGE_BYTES;
-                int at = page + random.nextInt(random.nextInt(3) == 0 ? PageWriter.PAGE_BYTES : 100);
-                file[at] = random.nextBoolean() ? (byte) random.nextInt(256) : (byte) (random.nextBoolean() ? 0 : -1);
+                int pos = page + random.nextInt(random.nextInt(3) == 0 ? PageWriter.PAGE_BYTES : 100);
+                file[pos] = random.nextBoolean() ? (byte) random.nextInt(256) : (byte) (random.nextBoolean() ? 0 : -1);
             }
             try {
                 var _ = read(file);
             } catch (MalformedDatabaseException e) {
-                refused++;
+                rejected++;
             }
         }
-        assertThat(refused).isGreaterThan(FLIPS / 10);
+        assertThat(rejected).isGreaterThan(FLIPS / 10);
     }
 
     @Test
     void truncated_file_is_rejected() {
-        byte[] whole = write(List.of(Bucket.of("a", pairs(new Random(7), 300, 30, 50))));
-        for (int length = 0; length < whole.length; length += 1 + length / 10) {
-            byte[] file = Arrays.copyOf(whole, length);
+        byte[] intact = write(List.of(Bucket.of("a", pairs(new Random(7), 300, 30, 50))));
+        for (int length = 0; length < intact.length; length += 1 + length / 10) {
+            byte[] file = Arrays.copyOf(intact, length);
             assertThatThrownBy(() -> read(file)).isInstanceOf(MalformedDatabaseException.class);
         }
     }
@@ -172,9 +172,9 @@ class DatabaseTest {
     /** etcd may have crashed while writing a meta page. */
     @Test
     void one_valid_meta_page_is_enough() throws IOException {
-        byte[] whole = write(List.of(Bucket.of("a", pairs(new Random(7), 300, 30, 50))));
+        byte[] intact = write(List.of(Bucket.of("a", pairs(new Random(7), 300, 30, 50))));
         for (int page = 0; page < PageWriter.META_PAGES; page++) {
-            byte[] file = whole.clone();
+            byte[] file = intact.clone();
             Arrays.fill(file, page * PageWriter.PAGE_BYTES, (page + 1) * PageWriter.PAGE_BYTES, (byte) 0);
             assertThat(read(file)).containsOnlyKeys("a");
         }

@@ -28,18 +28,18 @@ class FrameTest {
         fields.createRevision = 2;
         fields.version = 4;
         fields.lease = -1;
-        long place = frame.nextPlace();
+        long address = frame.nextPlace();
         ByteBuffer value = ByteBuffer.wrap("xvaluex".getBytes(UTF_8), 1, 5);
         frame.put(fields, "key".getBytes(UTF_8), value);
         assertThat(value.remaining()).isEqualTo(5);
-        StoredRecord record = frame.read(place);
+        StoredRecord record = frame.read(address);
         assertThat(record.type()).isEqualTo(RecordType.PUT);
         assertThat(record.revision()).isEqualTo(300);
         assertThat(record.sub()).isEqualTo(7);
         assertThat(record.previousRevision()).isEqualTo(200);
         assertThat(record.previousPlace()).isEqualTo(12345);
         assertThat(record.key()).isEqualTo("key".getBytes(UTF_8));
-        assertThat(frame.body(place)).isEqualTo(record.body());
+        assertThat(frame.body(address)).isEqualTo(record.body());
         // key, create_revision, mod_revision, version, lease, value
         assertThat(record.body()).isEqualTo(new byte[] {
             0x0a,
@@ -86,8 +86,8 @@ class FrameTest {
     void oversized_buffer_is_freed_on_reset() {
         Frame frame = new Frame();
         frame.reset(1L << 32);
-        LogSteps.put(frame, 2, "a", "x".repeat(Frame.RETAINED_BYTES));
-        LogSteps.put(frame, 3, "b", "small");
+        TestRecords.put(frame, 2, "a", "x".repeat(Frame.RETAINED_BYTES));
+        TestRecords.put(frame, 3, "b", "small");
         assertThat(frame.capacity()).isGreaterThan(Frame.RETAINED_BYTES);
         frame.reset(1L << 32);
         assertThat(frame.capacity()).isLessThanOrEqualTo(Frame.RETAINED_BYTES);
@@ -97,8 +97,8 @@ class FrameTest {
     void frame_over_the_size_limit_is_rejected() {
         Frame frame = new Frame(2 << 20);
         frame.reset(1L << 32);
-        LogSteps.put(frame, 2, "a", "x".repeat(1 << 20));
-        assertThatThrownBy(() -> LogSteps.put(frame, 3, "b", "x".repeat(1 << 20)))
+        TestRecords.put(frame, 2, "a", "x".repeat(1 << 20));
+        assertThatThrownBy(() -> TestRecords.put(frame, 3, "b", "x".repeat(1 << 20)))
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessageContaining("more than 2097152 bytes");
     }

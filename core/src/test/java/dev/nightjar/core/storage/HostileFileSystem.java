@@ -37,8 +37,8 @@ public final class HostileFileSystem implements FileSystem {
     private final Set<Path> directories = new HashSet<>();
     private final Set<Path> locked = new HashSet<>();
     private long freeBytes = Long.MAX_VALUE;
-    private int reliefs;
-    private long reliefBytes;
+    private int reclaimsLeft;
+    private long reclaimBytes;
     private int failingSyncs;
     private @Nullable Random shortWrites;
     private long syncs;
@@ -53,18 +53,18 @@ public final class HostileFileSystem implements FileSystem {
     }
 
     /** Makes the next {@code times} calls of {@link #reclaimSpace} each free {@code bytes}. */
-    public synchronized void freeWhenAsked(int times, long bytes) {
-        reliefs = times;
-        reliefBytes = bytes;
+    public synchronized void allowReclaim(int times, long bytes) {
+        reclaimsLeft = times;
+        reclaimBytes = bytes;
     }
 
     @Override
     public synchronized boolean reclaimSpace(IOException failure) {
-        if (reliefs == 0) {
+        if (reclaimsLeft == 0) {
             return false;
         }
-        reliefs--;
-        freeBytes += reliefBytes;
+        reclaimsLeft--;
+        freeBytes += reclaimBytes;
         return true;
     }
 
@@ -83,7 +83,7 @@ public final class HostileFileSystem implements FileSystem {
         operationsLeft = operations;
     }
 
-    private void change() throws IOException {
+    private void countOperation() throws IOException {
         if (operationsLeft <= 0) {
             throw new IOException("Input/output error");
         }
@@ -136,7 +136,7 @@ public final class HostileFileSystem implements FileSystem {
 
     /** Returns an independent copy in which everything is durable. */
     public synchronized HostileFileSystem copy() {
-        return survivor(Inode::copy, names);
+        return copyWith(Inode::copy, names);
     }
 
     /** Returns the state after power loss: all synced data, and none, part or all of each later write. */
@@ -157,15 +157,15 @@ public final class HostileFileSystem implements FileSystem {
                 }
             }
         }
-        return survivor(inode -> inode.afterCrash(random), survived);
+        return copyWith(inode -> inode.afterCrash(random), survived);
     }
 
-    private HostileFileSystem survivor(UnaryOperator<Inode> fate, Map<Path, Inode> kept) {
+    private HostileFileSystem copyWith(UnaryOperator<Inode> transform, Map<Path, Inode> kept) {
         HostileFileSystem result = new HostileFileSystem();
         result.directories.addAll(directories);
         Map<Inode, Inode> copies = new HashMap<>();
         kept.forEach((path, inode) -> {
-            Inode copy = copies.computeIfAbsent(inode, fate);
+            Inode copy = copies.computeIfAbsent(inode, transform);
             result.names.put(path, copy);
             result.durableNames.put(path, copy);
         });
@@ -209,7 +209,7 @@ public final class HostileFileSystem implements FileSystem {
             if (inode != null && mode == OpenMode.CREATE_NEW) {
                 throw new FileAlreadyExistsException(path.toString());
             }
-            change();
+            countOperation();
             inode = new Inode();
             names.put(path, inode);
         } else if (inode == null) {
@@ -220,7 +220,7 @@ public final class HostileFileSystem implements FileSystem {
 
     @Override
     public synchronized void delete(Path path) throws IOException {
-        change();
+        countOperation();
         if (names.remove(path) == null && !directories.remove(path)) {
             throw new FileNotFoundException(path.toString());
         }
@@ -228,7 +228,7 @@ public final class HostileFileSystem implements FileSystem {
 
     @Override
     public synchronized void rename(Path source, Path target) throws IOException {
-        change();
+        countOperation();
         Inode inode = names.remove(source);
         if (inode == null) {
             throw new FileNotFoundException(source.toString());
@@ -238,7 +238,7 @@ public final class HostileFileSystem implements FileSystem {
 
     @Override
     public synchronized void link(Path link, Path existing) throws IOException {
-        change();
+        countOperation();
         Inode inode = names.get(existing);
         if (inode == null || names.containsKey(link)) {
             throw new IOException("cannot link " + link + " to " + existing);
@@ -248,7 +248,7 @@ public final class HostileFileSystem implements FileSystem {
 
     @Override
     public synchronized void syncDirectory(Path directory) throws IOException {
-        change();
+        countOperation();
         durableNames.keySet().removeIf(path -> directory.equals(path.getParent()) && !names.containsKey(path));
         names.forEach((path, inode) -> {
             if (directory.equals(path.getParent())) {
@@ -283,7 +283,7 @@ public final class HostileFileSystem implements FileSystem {
         public int write(ByteBuffer source, long position) throws IOException {
             synchronized (HostileFileSystem.this) {
                 requireOpen();
-                change();
+                countOperation();
                 int count = source.remaining();
                 if (shortWrites != null && count > 1) {
                     count = 1 + shortWrites.nextInt(count);
@@ -329,7 +329,7 @@ public final class HostileFileSystem implements FileSystem {
         public void setSize(long bytes) throws IOException {
             synchronized (HostileFileSystem.this) {
                 requireOpen();
-                change();
+                countOperation();
                 if (bytes > inode.size() && freeBytes == 0) {
                     throw new IOException("No space left on device");
                 }
@@ -341,7 +341,7 @@ public final class HostileFileSystem implements FileSystem {
         public void sync() throws IOException {
             synchronized (HostileFileSystem.this) {
                 requireOpen();
-                change();
+                countOperation();
                 if (failingSyncs > 0) {
                     failingSyncs--;
                     throw new IOException("Input/output error");

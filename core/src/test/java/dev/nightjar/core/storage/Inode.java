@@ -97,27 +97,27 @@ final class Inode {
     }
 
     Inode afterCrash(Random random) {
-        Inode left = new Inode();
-        left.load(durable);
+        Inode recovered = new Inode();
+        recovered.load(durable);
         for (Pending change : pending) {
-            int fate = random.nextInt(4);
+            int outcome = random.nextInt(4);
             byte[] bytes = change.bytes;
-            if (fate == 0) {
+            if (outcome == 0) {
                 continue;
             }
             if (bytes == null) {
-                left.resize(change.offset);
-            } else if (fate == 1) {
+                recovered.resize(change.offset);
+            } else if (outcome == 1) {
                 int from = random.nextInt(bytes.length + 1);
                 int to = from + random.nextInt(bytes.length - from + 1);
-                left.write(change.offset + from, Arrays.copyOfRange(bytes, from, to));
+                recovered.write(change.offset + from, Arrays.copyOfRange(bytes, from, to));
             } else {
-                left.write(change.offset, bytes);
+                recovered.write(change.offset, bytes);
             }
         }
         // A recovered file has no holes.
-        left.written.set(0, (int) left.size);
-        left.syncContent();
-        return left;
+        recovered.written.set(0, (int) recovered.size);
+        recovered.syncContent();
+        return recovered;
     }
 }

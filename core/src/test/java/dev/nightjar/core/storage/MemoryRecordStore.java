@@ -20,14 +20,14 @@ import org.jspecify.annotations.Nullable;
 /** A minimal in-memory record store. It keeps its content after {@link #close}, so it can be reopened. */
 public final class MemoryRecordStore implements RecordStore {
 
-    private static final long FIRST_PLACE = 1L << Integer.SIZE;
+    private static final long FIRST_ADDRESS = 1L << Integer.SIZE;
 
     private final Frame frame = new Frame();
     /** Encoded frames by address. */
     private final TreeMap<Long, byte[]> frames = new TreeMap<>();
 
     private FrameInfo last = FrameInfo.FRESH;
-    private long end = FIRST_PLACE;
+    private long end = FIRST_ADDRESS;
 
     @Override
     public Snapshot snapshot() {
@@ -44,8 +44,8 @@ public final class MemoryRecordStore implements RecordStore {
             public void close() {}
 
             @Override
-            public StoredRecord read(long place) {
-                return MemoryRecordStore.this.read(place);
+            public StoredRecord read(long address) {
+                return MemoryRecordStore.this.read(address);
             }
 
             @Override
@@ -73,8 +73,8 @@ public final class MemoryRecordStore implements RecordStore {
     public void discard() {}
 
     @Override
-    public long release(long place) {
-        return read(place).totalBytes();
+    public long release(long address) {
+        return read(address).totalBytes();
     }
 
     @Override
@@ -88,16 +88,16 @@ public final class MemoryRecordStore implements RecordStore {
     }
 
     @Override
-    public boolean packStep(Owner owner) {
+    public boolean packStep(Owner index) {
         return false;
     }
 
-    private synchronized StoredRecord read(long place) {
-        var entry = frames.floorEntry(place);
-        if (entry == null || place >= entry.getKey() + entry.getValue().length) {
-            throw new IllegalStateException("no record at " + place);
+    private synchronized StoredRecord read(long address) {
+        var entry = frames.floorEntry(address);
+        if (entry == null || address >= entry.getKey() + entry.getValue().length) {
+            throw new IllegalStateException("no record at " + address);
         }
-        return new StoredRecord(MemorySegment.ofArray(entry.getValue()), place - entry.getKey());
+        return new StoredRecord(MemorySegment.ofArray(entry.getValue()), address - entry.getKey());
     }
 
     @Override
@@ -108,7 +108,7 @@ public final class MemoryRecordStore implements RecordStore {
     private synchronized long scan(long from, long to, Predicate<StoredRecord> visitor) {
         long[] stopped = {to + 1};
         boolean[] stop = {false};
-        replay((place, record) -> {
+        replay((address, record) -> {
             if (!stop[0] && record.type().isChange() && record.revision() >= from && record.revision() <= to) {
                 if (!visitor.test(record)) {
                     stop[0] = true;
@@ -121,7 +121,7 @@ public final class MemoryRecordStore implements RecordStore {
 
     @Override
     public synchronized long sizeBytes() {
-        return end - FIRST_PLACE;
+        return end - FIRST_ADDRESS;
     }
 
     @Override
@@ -131,12 +131,12 @@ public final class MemoryRecordStore implements RecordStore {
 
     @Override
     public synchronized void replay(Replay visitor) {
-        frames.forEach((place, bytes) -> {
-            int at = FrameFormat.HEADER_BYTES;
-            while (at < bytes.length) {
-                StoredRecord record = new StoredRecord(MemorySegment.ofArray(bytes), at);
-                visitor.record(place + at, record);
-                at += record.totalBytes();
+        frames.forEach((address, bytes) -> {
+            int pos = FrameFormat.HEADER_BYTES;
+            while (pos < bytes.length) {
+                StoredRecord record = new StoredRecord(MemorySegment.ofArray(bytes), pos);
+                visitor.record(address + pos, record);
+                pos += record.totalBytes();
             }
         });
     }
@@ -160,7 +160,7 @@ public final class MemoryRecordStore implements RecordStore {
     @Override
     public long changeBytesInUse() {
         long[] bytes = {0};
-        replay((place, record) -> bytes[0] += record.type().isChange() ? record.totalBytes() : 0);
+        replay((address, record) -> bytes[0] += record.type().isChange() ? record.totalBytes() : 0);
         return bytes[0];
     }
 
@@ -178,7 +178,7 @@ public final class MemoryRecordStore implements RecordStore {
     }
 
     @Override
-    public void replaceBy(RecordStore later) {
+    public void replaceBy(RecordStore replacement) {
         throw new UnsupportedOperationException("there are no files");
     }
 
@@ -198,10 +198,10 @@ public final class MemoryRecordStore implements RecordStore {
     }
 
     @Override
-    public void settle(Owner owner) {}
+    public void settle(Owner index) {}
 
     @Override
-    public ImageWriter beginImage(long forgottenRevision) {
+    public ImageWriter beginImage(long indexCompactedRevision) {
         throw new UnsupportedOperationException("there are no files");
     }
 

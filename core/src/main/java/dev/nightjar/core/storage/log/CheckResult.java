@@ -5,7 +5,7 @@
 package dev.nightjar.core.storage.log;
 
 import dev.nightjar.core.storage.CorruptStoreException;
-import dev.nightjar.core.storage.ImageReader.OldImageException;
+import dev.nightjar.core.storage.ImageReader.OutdatedFormatException;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -26,7 +26,7 @@ public record CheckResult(String subject, String detail, List<Finding> findings)
      * A problem in a file.
      *
      * @param offset byte offset of the invalid frame, header or chunk
-     * @param what description for the operator, without file and offset
+     * @param description description for the operator, without file and offset
      */
     public record Finding(Kind kind, String file, long offset, String what) {
 
@@ -38,16 +38,16 @@ public record CheckResult(String subject, String detail, List<Finding> findings)
             CUT_AT_START
         }
 
-        static Finding damage(Path file, long offset, String what) {
-            return new Finding(Kind.DAMAGE, file.toString(), offset, what);
+        static Finding damage(Path file, long offset, String description) {
+            return new Finding(Kind.DAMAGE, file.toString(), offset, description);
         }
 
-        static Finding cutAtStart(Path file, long offset, String what) {
-            return new Finding(Kind.CUT_AT_START, file.toString(), offset, what);
+        static Finding repairable(Path file, long offset, String description) {
+            return new Finding(Kind.CUT_AT_START, file.toString(), offset, description);
         }
 
         public static Finding of(CorruptStoreException cause) {
-            Kind kind = cause instanceof OldImageException ? Kind.CUT_AT_START : Kind.DAMAGE;
+            Kind kind = cause instanceof OutdatedFormatException ? Kind.CUT_AT_START : Kind.DAMAGE;
             return new Finding(kind, cause.file(), cause.offset(), cause.what());
         }
 

@@ -42,15 +42,16 @@ public record Checkpoint(long endPosition, FrameInfo last) {
      *
      * @param target an empty directory
      */
-    static Checkpoint link(FileSystem files, SegmentTable table, Images images, Path target) throws IOException {
-        int shared = table.count() - 2;
-        for (int i = 0; i <= shared; i++) {
+    static Checkpoint link(FileSystem files, SegmentTable table, IndexSnapshotManager indexSnapshots, Path target)
+            throws IOException {
+        int lastLinked = table.count() - 2;
+        for (int i = 0; i <= lastLinked; i++) {
             Path path = table.get(i).path();
             files.link(target.resolve(String.valueOf(path.getFileName())), path);
         }
-        images.link(target);
-        FrameInfo last = table.get(shared + 1).header().before();
-        return new Checkpoint(table.get(shared).endPosition(), last);
+        indexSnapshots.link(target);
+        FrameInfo last = table.get(lastLinked + 1).header().before();
+        return new Checkpoint(table.get(lastLinked).endPosition(), last);
     }
 
     /** Writes the manifest. The linked segments must be sealed and durable. */
@@ -73,12 +74,12 @@ public record Checkpoint(long endPosition, FrameInfo last) {
         Map<String, String> values = TextFile.read(files, path, FILE);
         try {
             return new Checkpoint(
-                    HexFormat.fromHexDigitsToLong(text(values, END)),
+                    HexFormat.fromHexDigitsToLong(required(values, END)),
                     new FrameInfo(
-                            Long.parseLong(text(values, APPLIED_INDEX)),
-                            Long.parseLong(text(values, APPLIED_TERM)),
-                            Long.parseLong(text(values, REVISION)),
-                            Long.parseLong(text(values, COMPACTED))));
+                            Long.parseLong(required(values, APPLIED_INDEX)),
+                            Long.parseLong(required(values, APPLIED_TERM)),
+                            Long.parseLong(required(values, REVISION)),
+                            Long.parseLong(required(values, COMPACTED))));
         } catch (IllegalArgumentException e) {
             throw new CorruptStoreException(path, 0, "a field is missing or malformed");
         }
@@ -95,22 +96,22 @@ public record Checkpoint(long endPosition, FrameInfo last) {
      * @throws CorruptStoreException if a store would reject the checkpoint
      */
     public static void check(FileSystem files, Path directory) throws IOException {
-        var _ = requireWhole(files, directory);
+        var _ = verify(files, directory);
     }
 
     /** Verifies every byte of the checkpoint without changing it. The returned segments are closed. */
     Recovery.Result inspect(FileSystem files, Path directory) throws IOException {
-        Recovery.Result found = Recovery.inspect(new ReadOnlyFileSystem(files), directory, endPosition, true);
-        found.close();
-        Segment end = found.segments().getLast();
-        if (end.endPosition() != endPosition || !found.last().equals(last)) {
+        Recovery.Result result = Recovery.inspect(new ReadOnlyFileSystem(files), directory, endPosition, true);
+        result.close();
+        Segment end = result.segments().getLast();
+        if (end.endPosition() != endPosition || !result.last().equals(last)) {
             throw new CorruptStoreException(end.path(), end.end(), "the log does not end where the checkpoint does");
         }
-        return found;
+        return result;
     }
 
     /** Rejects a checkpoint that needs any repair, since its files are shared with the log that created it. */
-    private static Recovery.Result requireWhole(FileSystem files, Path checkpoint) throws IOException {
+    private static Recovery.Result verify(FileSystem files, Path checkpoint) throws IOException {
         Recovery.Result inspection = read(files, checkpoint).inspect(files, checkpoint);
         if (!inspection.findings().isEmpty()) {
             Finding finding = inspection.findings().getFirst();
@@ -120,16 +121,16 @@ public record Checkpoint(long endPosition, FrameInfo last) {
     }
 
     /** Verifies a checkpoint and hard-links its files into a new data directory, which is not yet current. */
-    static Path unpack(FileSystem files, Path checkpoint, StoreDirectory store) throws IOException {
-        Recovery.Result source = requireWhole(files, checkpoint);
+    static Path linkInto(FileSystem files, Path checkpoint, StoreDirectory store) throws IOException {
+        Recovery.Result source = verify(files, checkpoint);
         Segment last = source.segments().getLast();
         Path data = store.createNext();
         for (Segment segment : source.segments()) {
             files.link(SegmentName.of(segment.header()).in(data), segment.path());
         }
-        Path image = checkpoint.resolve(Images.NAME);
-        if (files.exists(image)) {
-            files.link(data.resolve(Images.NAME), image);
+        Path indexSnapshot = checkpoint.resolve(IndexSnapshotManager.NAME);
+        if (files.exists(indexSnapshot)) {
+            files.link(data.resolve(IndexSnapshotManager.NAME), indexSnapshot);
         }
         // Add an active segment, since shared files must never be appended to.
         SegmentHeader next = SegmentHeader.after(last, source.nextFileId(), source.last(), last.endPosition());
@@ -137,7 +138,7 @@ public record Checkpoint(long endPosition, FrameInfo last) {
         return data;
     }
 
-    private static String text(Map<String, String> values, String name) {
+    private static String required(Map<String, String> values, String name) {
         String value = values.get(name);
         if (value == null) {
             throw new IllegalArgumentException(name);

@@ -10,9 +10,9 @@ import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameFormat;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.ImageReader;
-import dev.nightjar.core.storage.Place;
+import dev.nightjar.core.storage.RecordAddress;
 import dev.nightjar.core.storage.log.CheckResult.Finding;
-import dev.nightjar.core.storage.log.SegmentScans.Flaw;
+import dev.nightjar.core.storage.log.SegmentScanner.Flaw;
 import dev.nightjar.core.storage.segment.SegmentHeader;
 import dev.nightjar.core.storage.segment.SegmentName;
 import java.io.IOException;
@@ -36,7 +36,7 @@ public final class LogCheck {
     private final FileSystem files;
     private final Path directory;
     private final Consumer<CheckResult> report;
-    private final List<SegmentWalk> walks = new ArrayList<>();
+    private final List<SegmentCheck> checks = new ArrayList<>();
     private final List<Finding> reported = new ArrayList<>();
     private long syncedPosition;
 
@@ -55,28 +55,28 @@ public final class LogCheck {
      */
     public static @Nullable StoredLog check(FileSystem files, Path root, Consumer<CheckResult> report)
             throws IOException {
-        FileSystem looking = new ReadOnlyFileSystem(files);
-        StoreDirectory.Look look;
+        FileSystem readOnly = new ReadOnlyFileSystem(files);
+        StoreDirectory.Inspection inspection;
         try {
-            look = StoreDirectory.look(looking, root);
+            inspection = StoreDirectory.inspect(readOnly, root);
         } catch (CorruptStoreException e) {
             report.accept(new CheckResult("store", "the format file", List.of(Finding.of(e))));
             return null;
         }
-        Path data = look.data();
+        Path data = inspection.data();
         if (data == null) {
-            report.accept(new CheckResult("store", "empty", look.findings()));
+            report.accept(new CheckResult("store", "empty", inspection.findings()));
             return null;
         }
-        report.accept(new CheckResult("store", "the segments are in " + data.getFileName(), look.findings()));
+        report.accept(new CheckResult("store", "the segments are in " + data.getFileName(), inspection.findings()));
         long synced;
         try {
-            synced = StoredLog.syncedPosition(looking, data);
+            synced = StoredLog.syncedPosition(readOnly, data);
         } catch (CorruptStoreException e) {
             report.accept(new CheckResult("store", "the corruption marker", List.of(Finding.of(e))));
             return null;
         }
-        return new LogCheck(looking, data, synced, report).log();
+        return new LogCheck(readOnly, data, synced, report).checkLog();
     }
 
     /**
@@ -84,17 +84,17 @@ public final class LogCheck {
      *
      * @return its applied index, or 0 if the manifest is unreadable
      */
-    public static long checkCheckpoint(FileSystem files, Path checkpoint, Consumer<CheckResult> report)
+    public static long checkCheckpoint(FileSystem files, Path checkCheckpoint, Consumer<CheckResult> report)
             throws IOException {
-        FileSystem looking = new ReadOnlyFileSystem(files);
+        FileSystem readOnly = new ReadOnlyFileSystem(files);
         Checkpoint manifest;
         try {
-            manifest = Checkpoint.read(looking, checkpoint);
+            manifest = Checkpoint.read(readOnly, checkCheckpoint);
         } catch (CorruptStoreException e) {
-            report.accept(new CheckResult(name(checkpoint), "a checkpoint", List.of(Finding.of(e))));
+            report.accept(new CheckResult(name(checkCheckpoint), "a checkpoint", List.of(Finding.of(e))));
             return 0;
         }
-        new LogCheck(looking, checkpoint, manifest.endPosition(), report).checkpoint(manifest);
+        new LogCheck(readOnly, checkCheckpoint, manifest.endPosition(), report).checkCheckpoint(manifest);
         return manifest.last().appliedIndex();
     }
 
@@ -102,48 +102,48 @@ public final class LogCheck {
         return String.valueOf(path.getFileName());
     }
 
-    private @Nullable StoredLog log() throws IOException {
+    private @Nullable StoredLog checkLog() throws IOException {
         try {
-            walkAll();
-            StoredLog log = StoredLog.inData(files, directory);
-            result("log", "applied up to " + text(log.last()), unreported(log.findings()));
-            return log;
+            checkSegments();
+            StoredLog checkLog = StoredLog.openData(files, directory);
+            reportResult("log", "applied up to " + describe(checkLog.last()), unreported(checkLog.findings()));
+            return checkLog;
         } catch (CorruptStoreException e) {
-            result("log", "as a whole", unreported(List.of(Finding.of(e))));
+            reportResult("log", "as a whole", unreported(List.of(Finding.of(e))));
             return null;
         }
     }
 
-    private void checkpoint(Checkpoint manifest) throws IOException {
-        List<Finding> found = new ArrayList<>();
+    private void checkCheckpoint(Checkpoint manifest) throws IOException {
+        List<Finding> findings = new ArrayList<>();
         try {
-            walkAll();
-            found.addAll(manifest.inspect(files, directory).findings());
+            checkSegments();
+            findings.addAll(manifest.inspect(files, directory).findings());
         } catch (CorruptStoreException e) {
-            found.add(Finding.of(e));
+            findings.add(Finding.of(e));
         }
-        readImage(found);
-        result(name(directory), "applied up to " + text(manifest.last()), unreported(found));
+        checkIndexSnapshot(findings);
+        reportResult(name(directory), "applied up to " + describe(manifest.last()), unreported(findings));
     }
 
-    private void readImage(List<Finding> found) throws IOException {
-        Path image = directory.resolve(Images.NAME);
-        if (files.exists(image)) {
-            try (ImageReader reader = ImageReader.open(files, image)) {
+    private void checkIndexSnapshot(List<Finding> findings) throws IOException {
+        Path indexSnapshot = directory.resolve(IndexSnapshotManager.NAME);
+        if (files.exists(indexSnapshot)) {
+            try (ImageReader reader = ImageReader.open(files, indexSnapshot)) {
                 while (reader.next() != null) {
                     // Reading a chunk verifies its checksum.
                 }
             } catch (CorruptStoreException e) {
-                found.add(Finding.of(e));
+                findings.add(Finding.of(e));
             }
         }
     }
 
-    private static String text(FrameInfo info) {
+    private static String describe(FrameInfo info) {
         return "entry " + info.appliedIndex() + ", revision " + info.revision();
     }
 
-    private void walkAll() throws IOException {
+    private void checkSegments() throws IOException {
         long storeId = 0;
         int sequence = 0;
         for (SegmentName name : Recovery.names(files, directory)) {
@@ -151,35 +151,35 @@ public final class LogCheck {
                 // Superseded by the preceding merged segment.
                 continue;
             }
-            SegmentWalk walk = SegmentWalk.walk(files, directory, name, storeId);
-            walks.add(walk);
-            syncedPosition = Math.max(syncedPosition, walk.syncedPosition);
-            SegmentHeader header = walk.header;
+            SegmentCheck check = SegmentCheck.check(files, directory, name, storeId);
+            checks.add(check);
+            syncedPosition = Math.max(syncedPosition, check.syncedPosition);
+            SegmentHeader header = check.header;
             sequence = header == null ? name.firstSequence() : header.lastSequence();
             if (header != null) {
                 storeId = header.storeId();
             }
         }
-        for (SegmentWalk walk : walks) {
-            tell(walk);
+        for (SegmentCheck check : checks) {
+            reportSegment(check);
         }
     }
 
-    private void tell(SegmentWalk walk) {
-        List<Finding> found = new ArrayList<>();
-        SegmentHeader header = walk.header;
-        int sequence = header == null ? walk.name.firstSequence() : header.lastSequence();
-        boolean isAlwaysDurable = walk.name.packed() || (walk == walks.getFirst() && header == null);
-        for (Flaw flaw : walk.flaws) {
-            boolean wasDurable = isAlwaysDurable || syncedPosition > Place.position(sequence, flaw.offset());
-            found.add(
+    private void reportSegment(SegmentCheck check) {
+        List<Finding> findings = new ArrayList<>();
+        SegmentHeader header = check.header;
+        int sequence = header == null ? check.name.firstSequence() : header.lastSequence();
+        boolean isAlwaysDurable = check.name.merged() || (check == checks.getFirst() && header == null);
+        for (Flaw flaw : check.flaws) {
+            boolean wasDurable = isAlwaysDurable || syncedPosition > RecordAddress.position(sequence, flaw.offset());
+            findings.add(
                     wasDurable
-                            ? Finding.damage(walk.path, flaw.offset(), flaw.what())
-                            : Finding.cutAtStart(walk.path, flaw.offset(), flaw.what()));
+                            ? Finding.damage(check.path, flaw.offset(), flaw.description())
+                            : Finding.repairable(check.path, flaw.offset(), flaw.description()));
         }
-        reported.addAll(found);
-        String subject = name(directory) + "/" + name(walk.path);
-        result(subject, walk.frames + " frames, " + walk.end + " bytes", found);
+        reported.addAll(findings);
+        String subject = name(directory) + "/" + name(check.path);
+        reportResult(subject, check.frames + " frames, " + check.end + " bytes", findings);
     }
 
     private List<Finding> unreported(List<Finding> findings) {
@@ -191,12 +191,12 @@ public final class LogCheck {
                 .toList();
     }
 
-    private void result(String subject, String detail, List<Finding> findings) {
+    private void reportResult(String subject, String detail, List<Finding> findings) {
         report.accept(new CheckResult(subject, detail, findings));
     }
 
     /** Checks every byte of one segment file in isolation. Unlike {@link Recovery}, it continues after an error. */
-    private static final class SegmentWalk {
+    private static final class SegmentCheck {
 
         private final SegmentName name;
         private final Path path;
@@ -207,43 +207,43 @@ public final class LogCheck {
         private long end = SegmentHeader.BYTES;
         private long syncedPosition;
 
-        private SegmentWalk(SegmentName name, Path path) {
+        private SegmentCheck(SegmentName name, Path path) {
             this.name = name;
             this.path = path;
         }
 
         /** @param storeId the expected store ID, or 0 to accept the one in the header */
-        static SegmentWalk walk(FileSystem files, Path directory, SegmentName name, long storeId) throws IOException {
+        static SegmentCheck check(FileSystem files, Path directory, SegmentName name, long storeId) throws IOException {
             Path path = name.in(directory);
-            SegmentWalk walk = new SegmentWalk(name, path);
+            SegmentCheck check = new SegmentCheck(name, path);
             try (Arena arena = Arena.ofConfined()) {
-                walk.read(Recovery.readFile(files, path, arena), storeId);
+                check.read(Recovery.readFile(files, path, arena), storeId);
             }
-            return walk;
+            return check;
         }
 
         private void read(MemorySegment content, long storeId) throws IOException {
-            SegmentHeader found = SegmentHeader.decode(content, path);
-            if (found == null) {
+            SegmentHeader findings = SegmentHeader.decode(content, path);
+            if (findings == null) {
                 flaws.add(new Flaw(0, "the segment header is damaged or foreign"));
-            } else if (!SegmentName.of(found).equals(name)) {
-                flaws.add(new Flaw(0, "the segment header belongs to " + SegmentName.of(found)));
-            } else if (storeId != 0 && found.storeId() != storeId) {
+            } else if (!SegmentName.of(findings).equals(name)) {
+                flaws.add(new Flaw(0, "the segment header belongs to " + SegmentName.of(findings)));
+            } else if (storeId != 0 && findings.storeId() != storeId) {
                 flaws.add(new Flaw(0, "the segment belongs to another store"));
             } else {
-                header = found;
-                syncedPosition = found.syncedPosition();
-                last = found.before();
+                header = findings;
+                syncedPosition = findings.syncedPosition();
+                last = findings.before();
             }
-            if (name.packed()) {
+            if (name.merged()) {
                 // Only durable segments are merged, so everything before this one was durable too.
-                syncedPosition = Math.max(syncedPosition, Place.position(name.firstSequence(), 1));
+                syncedPosition = Math.max(syncedPosition, RecordAddress.position(name.firstSequence(), 1));
             }
             long origin = header == null ? storeId : header.storeId();
             if (origin != 0) {
                 frames(content, origin);
             }
-            if (header != null && header.isPacked() && flaws.isEmpty() && end != header.length()) {
+            if (header != null && header.isMerged() && flaws.isEmpty() && end != header.length()) {
                 flaws.add(new Flaw(end, "the end is missing"));
             }
         }
@@ -290,7 +290,7 @@ public final class LogCheck {
         }
 
         private FrameFormat.Origin origin(long storeId, long offset) {
-            return new FrameFormat.Origin(storeId, Place.of(name.fileId(), offset));
+            return new FrameFormat.Origin(storeId, RecordAddress.of(name.fileId(), offset));
         }
     }
 }

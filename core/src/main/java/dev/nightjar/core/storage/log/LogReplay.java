@@ -4,8 +4,8 @@
  */
 package dev.nightjar.core.storage.log;
 
-import dev.nightjar.core.storage.ImageFormat.ImageHead;
-import dev.nightjar.core.storage.Place;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotHeader;
+import dev.nightjar.core.storage.RecordAddress;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.RecordType;
 import dev.nightjar.core.storage.StoredRecord;
@@ -33,76 +33,80 @@ import org.jspecify.annotations.Nullable;
 final class LogReplay {
 
     private final SegmentTable table;
-    private final @Nullable ImageHead image;
+    private final @Nullable SnapshotHeader indexSnapshot;
     private final RecordStore.Replay visitor;
-    private final AtomicLong resetPlace;
-    private long rowsBegunPlace;
+    private final AtomicLong liveRowsAddress;
+    private long rewriteStartAddress;
 
-    LogReplay(SegmentTable table, @Nullable ImageHead image, RecordStore.Replay visitor, AtomicLong resetPlace) {
+    LogReplay(
+            SegmentTable table,
+            @Nullable SnapshotHeader indexSnapshot,
+            RecordStore.Replay visitor,
+            AtomicLong liveRowsAddress) {
         this.table = table;
-        this.image = image;
+        this.indexSnapshot = indexSnapshot;
         this.visitor = visitor;
-        this.resetPlace = resetPlace;
+        this.liveRowsAddress = liveRowsAddress;
     }
 
     void run() {
-        if (image != null) {
-            resetPlace.set(image.resetPlace());
+        if (indexSnapshot != null) {
+            liveRowsAddress.set(indexSnapshot.liveRowsAddress());
         }
         for (int i = 0; i < table.count(); i++) {
-            show(table.get(i));
+            replaySegment(table.get(i));
         }
     }
 
-    private void show(Segment segment) {
-        ImageHead head = image;
+    private void replaySegment(Segment segment) {
+        SnapshotHeader snapshotHeader = indexSnapshot;
         SegmentHeader header = segment.header();
-        if (head == null || header.firstSequence() > head.sequence()) {
-            segment.replay(SegmentHeader.BYTES, (place, record) -> shown(segment, place, record));
+        if (snapshotHeader == null || header.firstSequence() > snapshotHeader.sequence()) {
+            segment.replay(SegmentHeader.BYTES, (address, record) -> replayRecord(segment, address, record));
             return;
         }
-        ImageHead.Account account = head.accounts().get(header.fileId());
-        boolean isBefore = header.lastSequence() < head.sequence();
-        if (account != null) {
-            segment.usage().restore(account);
+        SnapshotHeader.Usage usage = snapshotHeader.usage().get(header.fileId());
+        boolean isBefore = header.lastSequence() < snapshotHeader.sequence();
+        if (usage != null) {
+            segment.usage().restore(usage);
             if (!isBefore) {
-                segment.replay(head.offset(), (place, record) -> shown(segment, place, record));
+                segment.replay(snapshotHeader.offset(), (address, record) -> replayRecord(segment, address, record));
             }
             return;
         }
-        segment.replay(SegmentHeader.BYTES, (place, record) -> {
-            if (record.type().isChange() && (isBefore || record.revision() <= head.revision())) {
-                if (!visitor.moved(place, record)) {
-                    segment.usage().released(record);
+        segment.replay(SegmentHeader.BYTES, (address, record) -> {
+            if (record.type().isChange() && (isBefore || record.revision() <= snapshotHeader.revision())) {
+                if (!visitor.moved(address, record)) {
+                    segment.usage().release(record);
                 }
             } else if (isBefore) {
-                row(segment, place, record);
+                countRow(segment, address, record);
             } else {
-                shown(segment, place, record);
+                replayRecord(segment, address, record);
             }
         });
     }
 
-    private void shown(Segment segment, long place, StoredRecord record) {
+    private void replayRecord(Segment segment, long address, StoredRecord record) {
         if (!record.type().isChange()) {
-            row(segment, place, record);
+            countRow(segment, address, record);
         }
-        visitor.record(place, record);
+        visitor.record(address, record);
     }
 
-    private void row(Segment segment, long place, StoredRecord record) {
-        segment.usage().rowsAdded(record.totalBytes());
-        if (record.type() == RecordType.ROWS_BEGUN && isBehind(segment)) {
-            rowsBegunPlace = place;
-        } else if (record.type() == RecordType.ROWS_RESET && rowsBegunPlace != 0) {
-            resetPlace.set(rowsBegunPlace);
+    private void countRow(Segment segment, long address, StoredRecord record) {
+        segment.usage().addRowBytes(record.totalBytes());
+        if (record.type() == RecordType.ROWS_BEGUN && hasLiveRows(segment)) {
+            rewriteStartAddress = address;
+        } else if (record.type() == RecordType.ROWS_RESET && rewriteStartAddress != 0) {
+            liveRowsAddress.set(rewriteStartAddress);
         }
     }
 
     /** Returns whether a segment is at or after the start of the last complete rewrite of the rows. */
-    private boolean isBehind(Segment segment) {
-        Segment holder = table.find(Place.fileId(resetPlace.get()));
-        return holder == null
-                || holder.header().firstSequence() <= segment.header().firstSequence();
+    private boolean hasLiveRows(Segment segment) {
+        Segment containing = table.find(RecordAddress.fileId(liveRowsAddress.get()));
+        return containing == null
+                || containing.header().firstSequence() <= segment.header().firstSequence();
     }
 }

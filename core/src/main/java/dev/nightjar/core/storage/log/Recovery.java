@@ -10,12 +10,12 @@ import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameFormat;
 import dev.nightjar.core.storage.FrameInfo;
-import dev.nightjar.core.storage.ImageFormat.ImageHead;
 import dev.nightjar.core.storage.ImageReader;
-import dev.nightjar.core.storage.Place;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotHeader;
+import dev.nightjar.core.storage.RecordAddress;
 import dev.nightjar.core.storage.log.CheckResult.Finding;
-import dev.nightjar.core.storage.log.SegmentScans.Flaw;
-import dev.nightjar.core.storage.log.SegmentScans.SegmentScan;
+import dev.nightjar.core.storage.log.SegmentScanner.Flaw;
+import dev.nightjar.core.storage.log.SegmentScanner.SegmentScan;
 import dev.nightjar.core.storage.segment.Segment;
 import dev.nightjar.core.storage.segment.SegmentHeader;
 import dev.nightjar.core.storage.segment.SegmentName;
@@ -102,16 +102,17 @@ final class Recovery {
      *
      * @param helpers scans files in parallel with the caller
      */
-    static Result recover(FileSystem files, Path directory, @Nullable ImageReader image, Executor helpers)
+    static Result recover(FileSystem files, Path directory, @Nullable ImageReader indexSnapshot, Executor helpers)
             throws IOException {
-        long durable =
-                Math.max(image == null ? 0 : image.end().syncedPosition(), markerSyncedPosition(files, directory));
+        long durable = Math.max(
+                indexSnapshot == null ? 0 : indexSnapshot.footer().syncedPosition(),
+                markerSyncedPosition(files, directory));
         boolean marked = files.exists(directory.resolve(CORRUPTION_MARKER));
         Recovery recovery = new Recovery(files, directory, durable, true);
-        Result result = recovery.run(image == null || marked ? null : image.head(), helpers);
+        Result result = recovery.run(indexSnapshot == null || marked ? null : indexSnapshot.header(), helpers);
         boolean complete = false;
         try {
-            requireTail(result);
+            requireActiveSegment(result);
             if (marked) {
                 LOG.warn(
                         "corruption was found in {} before this start, but all segments now match their checksums",
@@ -139,9 +140,9 @@ final class Recovery {
         }
     }
 
-    private static void requireTail(Result result) throws IOException {
+    private static void requireActiveSegment(Result result) throws IOException {
         Segment tail = result.segments().getLast();
-        if (tail.header().isPacked()) {
+        if (tail.header().isMerged()) {
             result.close();
             throw new CorruptStoreException(tail.path(), tail.end(), "the segment after this one is missing");
         }
@@ -150,27 +151,28 @@ final class Recovery {
     /**
      * Runs recovery as a dry run.
      *
-     * @param isCopy whether the directory is a checkpoint, which needs no active segment
+     * @param isCheckpoint whether the directory is a checkpoint, which needs no active segment
      * @throws CorruptStoreException if recovery would reject the log
      */
-    static Result inspect(FileSystem files, Path directory, long syncedPosition, boolean isCopy) throws IOException {
+    static Result inspect(FileSystem files, Path directory, long syncedPosition, boolean isCheckpoint)
+            throws IOException {
         List<String> names = files.list(directory);
         Recovery recovery = new Recovery(files, directory, syncedPosition, false);
         Result result = recovery.run(null, Runnable::run);
-        if (!isCopy) {
-            requireTail(result);
+        if (!isCheckpoint) {
+            requireActiveSegment(result);
         }
         List<Finding> findings = new ArrayList<>();
         Damage damage = recovery.torn;
         if (damage != null) {
-            findings.add(Finding.cutAtStart(damage.file, damage.offset, damage.what));
+            findings.add(Finding.repairable(damage.file, damage.offset, damage.description));
         }
         for (SegmentName name : recovery.replaced) {
-            findings.add(Finding.cutAtStart(name.in(directory), 0, "obsolete segment, replaced by a merged one"));
+            findings.add(Finding.repairable(name.in(directory), 0, "obsolete segment, replaced by a merged one"));
         }
         for (String name : names) {
             if (name.endsWith(SegmentName.TEMPORARY_SUFFIX)) {
-                findings.add(Finding.cutAtStart(directory.resolve(name), 0, "incomplete temporary file"));
+                findings.add(Finding.repairable(directory.resolve(name), 0, "incomplete temporary file"));
             }
         }
         return new Result(result.segments, result.last, result.nextFileId, List.copyOf(findings));
@@ -181,12 +183,12 @@ final class Recovery {
      *
      * @param segment the segment to truncate, or null if the whole file is invalid
      */
-    private record Damage(long position, @Nullable Segment segment, Path file, long offset, String what) {}
+    private record Damage(long position, @Nullable Segment segment, Path file, long offset, String description) {}
 
-    private Result run(@Nullable ImageHead image, Executor helpers) throws IOException {
+    private Result run(@Nullable SnapshotHeader indexSnapshot, Executor helpers) throws IOException {
         boolean complete = false;
         List<SegmentName> names = names(files, directory);
-        try (SegmentScans scans = new SegmentScans(files, directory, names, image, helpers)) {
+        try (SegmentScanner scans = new SegmentScanner(files, directory, names, indexSnapshot, helpers)) {
             int nextFileId = 1;
             for (SegmentName name : names) {
                 nextFileId = Math.max(nextFileId, name.fileId() + 1);
@@ -238,8 +240,8 @@ final class Recovery {
             scan.discard();
             // A crash cannot explain this: the first header is synced before the store exists, and a merged file before
             // it is renamed.
-            if (segments.isEmpty() || scan.name().packed()) {
-                throw new CorruptStoreException(scan.path(), 0, damage == null ? "no header" : damage.what);
+            if (segments.isEmpty() || scan.name().merged()) {
+                throw new CorruptStoreException(scan.path(), 0, damage == null ? "no header" : damage.description);
             }
             return damage;
         }
@@ -247,25 +249,25 @@ final class Recovery {
         syncedPosition = Math.max(syncedPosition, scan.syncedPosition());
         last = scan.last();
         Flaw flaw = scan.flaw();
-        if (segment.header().isPacked()
+        if (segment.header().isMerged()
                 && (flaw != null || segment.end() != segment.header().length())) {
             throw new CorruptStoreException(
-                    scan.path(), segment.end(), flaw == null ? "the end is missing" : flaw.what());
+                    scan.path(), segment.end(), flaw == null ? "the end is missing" : flaw.description());
         }
         segment.mapWritten();
-        return flaw == null ? null : damage(segment, flaw.offset(), flaw.what());
+        return flaw == null ? null : damage(segment, flaw.offset(), flaw.description());
     }
 
     private @Nullable Damage checkHeader(SegmentScan scan) {
         Path path = scan.path();
-        long position = Place.position(scan.name().firstSequence(), 0);
+        long position = RecordAddress.position(scan.name().firstSequence(), 0);
         if (scan.segment() == null) {
             return new Damage(
                     position,
                     null,
                     path,
                     0,
-                    scan.flaw() == null ? "no header" : scan.flaw().what());
+                    scan.flaw() == null ? "no header" : scan.flaw().description());
         }
         SegmentHeader header = scan.segment().header();
         if (segments.isEmpty()) {
@@ -273,35 +275,35 @@ final class Recovery {
                     ? null
                     : new Damage(position, null, path, 0, "the segments before this one are missing");
         }
-        Segment before = segments.getLast();
-        if (before.header().storeId() != header.storeId()) {
+        Segment previous = segments.getLast();
+        if (previous.header().storeId() != header.storeId()) {
             return new Damage(position, null, path, 0, "the segment belongs to another store");
         }
-        boolean follows = header.firstSequence() == before.header().lastSequence() + 1
-                && (before.header().isPacked() || header.previousLength() == before.end())
+        boolean follows = header.firstSequence() == previous.header().lastSequence() + 1
+                && (previous.header().isMerged() || header.previousLength() == previous.end())
                 && header.before().equals(last);
         if (follows) {
             return null;
         }
-        if (before.header().isPacked()) {
+        if (previous.header().isMerged()) {
             // A merged segment is known to be complete, so the gap comes after it.
             return new Damage(position, null, path, 0, "the segments before this one are missing");
         }
-        return damage(before, before.end(), "the end of the segment is missing");
+        return damage(previous, previous.end(), "the end of the segment is missing");
     }
 
-    private static Damage damage(Segment segment, long offset, String what) {
-        long position = Place.position(segment.header().lastSequence(), offset);
-        return new Damage(position, segment, segment.path(), offset, what);
+    private static Damage damage(Segment segment, long offset, String description) {
+        long position = RecordAddress.position(segment.header().lastSequence(), offset);
+        return new Damage(position, segment, segment.path(), offset, description);
     }
 
-    private void repair(Damage damage, List<SegmentName> suspects) throws IOException {
+    private void repair(Damage damage, List<SegmentName> tailFiles) throws IOException {
         long storeId = segments.getFirst().header().storeId();
-        for (SegmentName name : suspects) {
-            suspect(name, storeId);
+        for (SegmentName name : tailFiles) {
+            collectSyncedPositions(name, storeId);
         }
         if (syncedPosition > damage.position || isMergeAheadOfLog()) {
-            throw new CorruptStoreException(damage.file, damage.offset, damage.what);
+            throw new CorruptStoreException(damage.file, damage.offset, damage.description);
         }
         if (!repairing) {
             torn = damage;
@@ -311,8 +313,8 @@ final class Recovery {
                 "{}, offset {}: {}; truncating the log at this torn write, which was never synced",
                 damage.file,
                 damage.offset,
-                damage.what);
-        cut(damage, suspects);
+                damage.description);
+        truncate(damage, tailFiles);
     }
 
     /**
@@ -322,10 +324,10 @@ final class Recovery {
     private boolean isMergeAheadOfLog() {
         return segments.stream()
                 .map(Segment::header)
-                .anyMatch(header -> header.isPacked() && header.cleanRevision() > last.compactedRevision());
+                .anyMatch(header -> header.isMerged() && header.cleanRevision() > last.compactedRevision());
     }
 
-    private void suspect(SegmentName name, long storeId) throws IOException {
+    private void collectSyncedPositions(SegmentName name, long storeId) throws IOException {
         Path path = name.in(directory);
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment memory = readFile(files, path, arena);
@@ -334,9 +336,9 @@ final class Recovery {
                 syncedPosition = Math.max(syncedPosition, header.syncedPosition());
             }
             searchFrames(memory, storeId, name.fileId());
-            if (name.packed()) {
+            if (name.merged()) {
                 // Only durable segments are merged, so everything before this one was durable too.
-                syncedPosition = Math.max(syncedPosition, Place.position(name.firstSequence(), 1));
+                syncedPosition = Math.max(syncedPosition, RecordAddress.position(name.firstSequence(), 1));
             }
         }
     }
@@ -344,16 +346,16 @@ final class Recovery {
     /** Tries every offset for a valid frame header and collects the synced positions. */
     private void searchFrames(MemorySegment memory, long storeId, int fileId) {
         for (long offset = SegmentHeader.BYTES; offset <= memory.byteSize() - FrameFormat.HEADER_BYTES; offset++) {
-            FrameFormat.Header frame =
-                    FrameFormat.readHeader(memory, offset, new FrameFormat.Origin(storeId, Place.of(fileId, offset)));
+            FrameFormat.Header frame = FrameFormat.readHeader(
+                    memory, offset, new FrameFormat.Origin(storeId, RecordAddress.of(fileId, offset)));
             if (frame != null) {
                 syncedPosition = Math.max(syncedPosition, frame.syncedPosition());
             }
         }
     }
 
-    private void cut(Damage damage, List<SegmentName> suspects) throws IOException {
-        for (SegmentName name : suspects.reversed()) {
+    private void truncate(Damage damage, List<SegmentName> tailFiles) throws IOException {
+        for (SegmentName name : tailFiles.reversed()) {
             // Newest first, so that a crash in between leaves no gap.
             if (segments.stream()
                     .noneMatch(segment -> SegmentName.of(segment.header()).equals(name))) {
@@ -362,15 +364,15 @@ final class Recovery {
         }
         files.syncDirectory(directory);
         if (damage.segment != null) {
-            damage.segment.cut(damage.offset);
+            damage.segment.truncate(damage.offset);
         }
     }
 
     static boolean isZero(MemorySegment memory, long from) {
         long size = memory.byteSize();
-        for (long at = from; at < size; at += ZEROS.byteSize()) {
-            long bytes = Math.min(ZEROS.byteSize(), size - at);
-            if (MemorySegment.mismatch(memory, at, at + bytes, ZEROS, 0, bytes) >= 0) {
+        for (long pos = from; pos < size; pos += ZEROS.byteSize()) {
+            long bytes = Math.min(ZEROS.byteSize(), size - pos);
+            if (MemorySegment.mismatch(memory, pos, pos + bytes, ZEROS, 0, bytes) >= 0) {
                 return false;
             }
         }

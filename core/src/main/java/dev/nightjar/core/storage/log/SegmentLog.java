@@ -12,7 +12,7 @@ import dev.nightjar.core.storage.ImageReader;
 import dev.nightjar.core.storage.ImageWriter;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.RecordStore.PendingCheckpoint;
-import dev.nightjar.core.storage.log.LogSync.Tail;
+import dev.nightjar.core.storage.log.LogSyncer.Tail;
 import dev.nightjar.core.storage.segment.ScrubPass;
 import dev.nightjar.core.storage.segment.Segment;
 import dev.nightjar.core.storage.segment.SegmentHeader;
@@ -46,49 +46,48 @@ public final class SegmentLog implements RecordStore {
     private final StoreDirectory directory;
     private final Frame frame = new Frame();
     private final SegmentSet segments;
-    private final LogSync syncs;
+    private final LogSyncer syncs;
     private volatile Tail tail;
     /** Start address of the last complete rewrite of the rows, or 0. Earlier rows are obsolete. */
-    private final AtomicLong resetPlace = new AtomicLong();
+    private final AtomicLong liveRowsAddress = new AtomicLong();
 
     /**
      * Start address of the latest rewrite. If its segment is merged before the rewrite completes, the old rows stay
      * until the next one.
      */
-    private long rowsBegunPlace;
+    private long rewriteStartAddress;
 
     /** Keeps a merge from replacing segments while a checkpoint links them, without waiting for a running sync. */
     private final Object fileNamesLock = new Object();
 
     private final CompletableFuture<CorruptStoreException> corruption;
     private @Nullable ScrubPass scrub;
-    private final Packing packing;
-    private final Images images;
+    private final SegmentMerger merger;
+    private final IndexSnapshotManager indexSnapshots;
     /** The index snapshot found at startup, until it is replayed or rejected. */
-    private @Nullable ImageReader image;
+    private @Nullable ImageReader indexSnapshot;
 
     private boolean appended;
 
     /** Whether this log came from {@link #openLater} and is not yet current. Confined to the apply thread. */
-    private boolean isBeside;
+    private boolean isPendingReplacement;
 
     /**
      * Settings of a log.
      *
      * @param directory the store's directory
      * @param segmentBytes target segment size, normally {@link #SEGMENT_BYTES}
-     * @param freshStoreId random ID to use if the log has to be created
+     * @param newStoreId random ID to use if the log has to be created
      * @param background runs fsyncs, unmapping and parallel recovery scans
      */
-    public record Options(
-            FileSystem files, Path directory, long segmentBytes, long freshStoreId, Executor background) {}
+    public record Options(FileSystem files, Path directory, long segmentBytes, long newStoreId, Executor background) {}
 
     private SegmentLog(
             Options options,
             StoreDirectory directory,
             Path data,
             Recovery.Result recovered,
-            @Nullable ImageReader image,
+            @Nullable ImageReader indexSnapshot,
             CompletableFuture<CorruptStoreException> corruption) {
         this.corruption = corruption;
         this.options = options;
@@ -102,12 +101,13 @@ public final class SegmentLog implements RecordStore {
                 this::reportCorruption);
         Segment active = recovered.segments().getLast();
         this.tail = Tail.of(active, recovered.last());
-        this.syncs = new LogSync(segments, () -> tail, options.background);
-        this.images = new Images(options.files, data);
-        this.packing = new Packing(options.segmentBytes, segments, images, syncs, resetPlace, this::install);
-        if (image != null) {
-            this.image = image;
-            images.opened(image);
+        this.syncs = new LogSyncer(segments, () -> tail, options.background);
+        this.indexSnapshots = new IndexSnapshotManager(options.files, data);
+        this.merger = new SegmentMerger(
+                options.segmentBytes, segments, indexSnapshots, syncs, liveRowsAddress, this::install);
+        if (indexSnapshot != null) {
+            this.indexSnapshot = indexSnapshot;
+            indexSnapshots.onOpened(indexSnapshot);
         }
     }
 
@@ -124,7 +124,7 @@ public final class SegmentLog implements RecordStore {
             Path data = directory.data();
             if (data == null) {
                 data = directory.createNext();
-                Segment.create(options.files, data, SegmentHeader.first(options.freshStoreId))
+                Segment.create(options.files, data, SegmentHeader.first(options.newStoreId))
                         .seal();
                 directory.switchTo(data);
             }
@@ -143,20 +143,25 @@ public final class SegmentLog implements RecordStore {
             throws IOException {
         FileSystem files = options.files;
         Recovery.Result recovered = null;
-        ImageReader image = null;
+        ImageReader indexSnapshot = null;
         boolean opened = false;
         try {
-            image = Images.open(files, data);
-            recovered = Recovery.recover(files, data, image, options.background);
-            SegmentLog log =
-                    new SegmentLog(options, directory, data, recovered, Images.fitting(image, recovered), corruption);
-            log.syncs.secure();
-            log.tail.segment().growTo(options.segmentBytes);
+            indexSnapshot = IndexSnapshotManager.open(files, data);
+            recovered = Recovery.recover(files, data, indexSnapshot, options.background);
+            SegmentLog log = new SegmentLog(
+                    options,
+                    directory,
+                    data,
+                    recovered,
+                    IndexSnapshotManager.keepIfMatching(indexSnapshot, recovered),
+                    corruption);
+            log.syncs.syncRecovered();
+            log.tail.segment().preallocateUpTo(options.segmentBytes);
             opened = true;
             return log;
         } finally {
             if (!opened) {
-                try (ImageReader _ = image) {
+                try (ImageReader _ = indexSnapshot) {
                     if (recovered != null) {
                         recovered.close();
                     }
@@ -168,7 +173,7 @@ public final class SegmentLog implements RecordStore {
     /** Verifies a checkpoint and atomically replaces a closed log with hard links to its files. */
     public static void restore(Options options, Path checkpoint) throws IOException {
         try (StoreDirectory directory = StoreDirectory.open(options.files, options.directory)) {
-            directory.switchTo(Checkpoint.unpack(options.files, checkpoint, directory));
+            directory.switchTo(Checkpoint.linkInto(options.files, checkpoint, directory));
         }
     }
 
@@ -180,12 +185,12 @@ public final class SegmentLog implements RecordStore {
     }
 
     private SegmentTable acquire() {
-        syncs.requireRunning();
+        syncs.checkNotFailed();
         return segments.acquire();
     }
 
     SegmentTable table() {
-        syncs.requireRunning();
+        syncs.checkNotFailed();
         return segments.table();
     }
 
@@ -201,7 +206,7 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public long removedBytes() {
-        return segments.removedBytes();
+        return segments.deletedBytes();
     }
 
     @Override
@@ -218,7 +223,7 @@ public final class SegmentLog implements RecordStore {
     private void reportCorruption(CorruptStoreException finding) {
         synchronized (corruption) {
             if (!corruption.isDone()) {
-                Recovery.writeCorruptionMarker(options.files, segments.data(), finding, syncs.position());
+                Recovery.writeCorruptionMarker(options.files, segments.dataDirectory(), finding, syncs.position());
                 corruption.complete(finding);
             }
         }
@@ -238,25 +243,25 @@ public final class SegmentLog implements RecordStore {
     }
 
     @Override
-    public long release(long place) {
+    public long release(long address) {
         try (SegmentTable table = acquire()) {
-            return table.release(place);
+            return table.release(address);
         }
     }
 
     @Override
-    public boolean packStep(Owner owner) throws IOException {
-        syncs.requireRunning();
-        return packing.step(owner);
+    public boolean packStep(Owner index) throws IOException {
+        syncs.checkNotFailed();
+        return merger.step(index);
     }
 
     /** Renames a complete merged segment and publishes it in place of its sources. */
-    private void install(Segment packed, List<Segment> run) throws IOException {
+    private void install(Segment merged, List<Segment> sources) throws IOException {
         syncs.lock.lock();
         try {
-            syncs.requireRunning();
+            syncs.checkNotFailed();
             synchronized (fileNamesLock) {
-                segments.install(packed, run);
+                segments.install(merged, sources);
             }
         } finally {
             syncs.lock.unlock();
@@ -265,29 +270,29 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public boolean isPacking() {
-        return packing.isUnderWay();
+        return merger.isRunning();
     }
 
     @Override
-    public void settle(Owner owner) throws IOException {
-        packing.settle(owner);
+    public void settle(Owner index) throws IOException {
+        merger.finishOrAbort(index);
     }
 
     @Override
     public boolean isImageDue() {
-        return !syncs.hasStopped() && bytesBehindImage() >= images.worthBytes(options.segmentBytes);
+        return !syncs.hasFailed() && bytesBehindImage() >= indexSnapshots.dueAfterBytes(options.segmentBytes);
     }
 
     @Override
     public long bytesBehindImage() {
-        return images.bytesBehind(table());
+        return indexSnapshots.bytesSince(table());
     }
 
     @Override
-    public ImageWriter beginImage(long forgottenRevision) throws IOException {
-        Tail now = tail;
+    public ImageWriter beginImage(long indexCompactedRevision) throws IOException {
+        Tail currentTail = tail;
         try (SegmentTable table = acquire()) {
-            return images.begin(table, now, forgottenRevision, resetPlace.get(), syncs);
+            return indexSnapshots.begin(table, currentTail, indexCompactedRevision, liveRowsAddress.get(), syncs);
         }
     }
 
@@ -300,7 +305,7 @@ public final class SegmentLog implements RecordStore {
     public PendingCheckpoint beginCheckpoint(Path target) throws IOException {
         Checkpoint checkpoint;
         synchronized (fileNamesLock) {
-            checkpoint = Checkpoint.link(options.files, table(), images, target);
+            checkpoint = Checkpoint.link(options.files, table(), indexSnapshots, target);
         }
         return () -> {
             // Seals the linked segments. The active one must be durable too, or a crash would make a linked segment
@@ -314,20 +319,20 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public @Nullable ImageReader image() {
-        return image;
+        return indexSnapshot;
     }
 
     @Override
     public void rejectImage(CorruptStoreException cause) {
-        image = null;
-        images.rejected(cause);
+        indexSnapshot = null;
+        indexSnapshots.onRejected(cause);
     }
 
     @Override
     public void replay(Replay visitor) {
-        ImageReader loaded = image;
-        image = null;
-        new LogReplay(segments.table(), loaded == null ? null : loaded.head(), visitor, resetPlace).run();
+        ImageReader loaded = indexSnapshot;
+        indexSnapshot = null;
+        new LogReplay(segments.table(), loaded == null ? null : loaded.header(), visitor, liveRowsAddress).run();
         tail = Tail.of(tail.segment(), tail.info());
     }
 
@@ -340,48 +345,48 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public Frame begin() {
-        syncs.requireRunning();
+        syncs.checkNotFailed();
         if (tail.end() >= options.segmentBytes) {
             rollAndSync();
         }
-        frame.reset(tail.place());
+        frame.reset(tail.address());
         return frame;
     }
 
     @Override
     public void append(Frame written, FrameInfo info) {
-        syncs.requireRunning();
+        syncs.checkNotFailed();
         Tail before = tail;
-        if (written.base() != before.place()) {
+        if (written.base() != before.address()) {
             throw new IllegalStateException("the frame does not start at the end of the log");
         }
         ByteBuffer sealed =
                 written.seal(info, syncs.position(), before.segment().header().storeId());
         // A failed append publishes nothing, so it can be retried from the start.
-        withRoom("write", () -> before.segment().append(sealed.duplicate(), info, written.rowBytes()));
+        runWithRetry("write", () -> before.segment().append(sealed.duplicate(), info, written.rowBytes()));
         appended = true;
         tail = Tail.of(before.segment(), info);
-        if (written.rowsBegunPlace() != 0) {
-            rowsBegunPlace = written.rowsBegunPlace();
+        if (written.rewriteStartAddress() != 0) {
+            rewriteStartAddress = written.rewriteStartAddress();
         }
-        if (written.resetsRows()) {
-            resetPlace.set(
-                    rowsBegunPlace); // after the tail, so that a merge that sees it also syncs the rewritten rows
+        if (written.endsRewrite()) {
+            liveRowsAddress.set(
+                    rewriteStartAddress); // after the tail, so that a merge that sees it also syncs the rewritten rows
         }
         int bytes = sealed.remaining();
         written.release();
-        syncs.appended(bytes);
+        syncs.onAppend(bytes);
     }
 
     /** Runs a step, retrying while disk space can be reclaimed. Any other failure fails the log. */
-    private void withRoom(String what, Step step) {
+    private void runWithRetry(String operation, Step step) {
         while (true) {
             try {
-                step.run();
+                step.sources();
                 return;
             } catch (IOException e) {
                 if (!options.files.reclaimSpace(e)) {
-                    throw syncs.failed(what, e);
+                    throw syncs.fail(operation, e);
                 }
             }
         }
@@ -389,18 +394,18 @@ public final class SegmentLog implements RecordStore {
 
     /** An operation that can be retried after a failure. */
     private interface Step {
-        void run() throws IOException;
+        void sources() throws IOException;
     }
 
     private void rollAndSync() {
-        withRoom("segment creation", this::roll);
-        syncs.syncSoon();
+        runWithRetry("segment creation", this::roll);
+        syncs.requestSync();
     }
 
     private void roll() throws IOException {
         Tail full = tail;
         SegmentHeader header =
-                SegmentHeader.after(full.segment(), segments.takeFileId(), full.info(), syncs.position());
+                SegmentHeader.after(full.segment(), segments.allocateFileId(), full.info(), syncs.position());
         segments.remap(full.segment());
         Segment next = segments.add(header, options.segmentBytes);
         tail = Tail.of(next, full.info());
@@ -408,7 +413,7 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public void cut() {
-        syncs.requireRunning();
+        syncs.checkNotFailed();
         if (tail.segment().isEmpty() && segments.table().count() == 1) {
             append(begin(), tail.info());
         }
@@ -419,33 +424,33 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public SegmentLog openLater(Path checkpoint) throws IOException {
-        syncs.requireRunning();
-        Path data = Checkpoint.unpack(options.files, checkpoint, directory);
-        SegmentLog later = null;
+        syncs.checkNotFailed();
+        Path data = Checkpoint.linkInto(options.files, checkpoint, directory);
+        SegmentLog replacement = null;
         try {
-            later = open(options, directory, data, corruption);
-            later.isBeside = true;
-            return later;
+            replacement = open(options, directory, data, corruption);
+            replacement.isPendingReplacement = true;
+            return replacement;
         } finally {
-            if (later == null) {
-                directory.removeLeftOver(data);
+            if (replacement == null) {
+                directory.deleteStale(data);
             }
         }
     }
 
     @Override
-    public void replaceBy(RecordStore later) {
-        SegmentLog next = (SegmentLog) later;
+    public void replaceBy(RecordStore replacement) {
+        SegmentLog next = (SegmentLog) replacement;
         syncs.lock.lock();
         try {
-            syncs.requireRunning();
-            packing.abandon();
-            directory.switchTo(next.segments.data());
-            next.isBeside = false;
+            syncs.checkNotFailed();
+            merger.abort();
+            directory.switchTo(next.segments.dataDirectory());
+            next.isPendingReplacement = false;
             syncs.end();
             segments.closeFiles();
         } catch (IOException e) {
-            throw syncs.failed("snapshot install", e);
+            throw syncs.fail("snapshot install", e);
         } finally {
             syncs.lock.unlock();
         }
@@ -453,21 +458,21 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public void close() throws IOException {
-        if (isBeside) {
+        if (isPendingReplacement) {
             discard();
-            directory.removeLeftOver(segments.data());
+            directory.deleteStale(segments.dataDirectory());
             return;
         }
         syncs.lock.lock();
         try (directory) {
-            if (!syncs.hasStopped()) {
+            if (!syncs.hasFailed()) {
                 closeCleanly();
             }
         } finally {
-            syncs.stop(new IOException("the store is closed"));
+            syncs.markFailed(new IOException("the store is closed"));
             syncs.lock.unlock();
             try {
-                packing.abandon();
+                merger.abort();
             } finally {
                 discard();
             }
@@ -476,18 +481,18 @@ public final class SegmentLog implements RecordStore {
 
     @Override
     public void discard() throws IOException {
-        try (ImageReader _ = image) {
+        try (ImageReader _ = indexSnapshot) {
             segments.close();
         }
     }
 
     private void closeCleanly() throws IOException {
         if (appended) {
-            syncs.upTo(tail);
+            syncs.syncUpTo(tail);
             // This empty frame records that the earlier ones are durable.
             append(begin(), tail.info());
         }
-        syncs.upTo(tail);
+        syncs.syncUpTo(tail);
         tail.segment().seal();
     }
 }

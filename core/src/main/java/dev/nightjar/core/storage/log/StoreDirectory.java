@@ -62,17 +62,17 @@ final class StoreDirectory implements AutoCloseable {
     }
 
     private void load() throws IOException {
-        data = named(files, root);
+        data = currentData(files, root);
         for (String name : files.list(root)) {
             Path path = root.resolve(name);
             if (DATA_NAME.matcher(name).matches() && !path.equals(data)) {
-                removeLeftOver(path);
+                deleteStale(path);
             }
         }
     }
 
     /** Returns the current data directory, or null if there is no format file. */
-    private static @Nullable Path named(FileSystem files, Path root) throws IOException {
+    private static @Nullable Path currentData(FileSystem files, Path root) throws IOException {
         Path format = root.resolve(FORMAT);
         if (!files.exists(format)) {
             return null;
@@ -90,15 +90,15 @@ final class StoreDirectory implements AutoCloseable {
      * @param data the current data directory, or null if the store was never completely created
      * @param findings the directories that would be deleted
      */
-    record Look(@Nullable Path data, List<Finding> findings) {}
+    record Inspection(@Nullable Path data, List<Finding> findings) {}
 
     /**
      * Inspects a directory without locking or changing it.
      *
      * @throws CorruptStoreException if {@link #open} would reject it
      */
-    static Look look(FileSystem files, Path root) throws IOException {
-        Path data = named(files, root);
+    static Inspection inspect(FileSystem files, Path root) throws IOException {
+        Path data = currentData(files, root);
         List<Finding> findings = new ArrayList<>();
         for (String name : files.exists(root) ? files.list(root) : List.<String>of()) {
             Path path = root.resolve(name);
@@ -107,10 +107,10 @@ final class StoreDirectory implements AutoCloseable {
                     requireNoData(files, root, path);
                 }
                 findings.add(
-                        Finding.cutAtStart(path, 0, "stale data directory, left by an interrupted snapshot install"));
+                        Finding.repairable(path, 0, "stale data directory, left by an interrupted snapshot install"));
             }
         }
-        return new Look(data, findings);
+        return new Inspection(data, findings);
     }
 
     private static void requireNoData(FileSystem files, Path root, Path directory) throws IOException {
@@ -121,7 +121,7 @@ final class StoreDirectory implements AutoCloseable {
     }
 
     /** Deletes a data directory that is not current. */
-    void removeLeftOver(Path directory) throws IOException {
+    void deleteStale(Path directory) throws IOException {
         if (data == null) {
             requireNoData(files, root, directory);
         }
@@ -174,7 +174,7 @@ final class StoreDirectory implements AutoCloseable {
         TextFile.write(files, root.resolve(FORMAT), KIND, Map.of(DATA, String.valueOf(next.getFileName())));
         data = next;
         if (before != null) {
-            removeLeftOver(before);
+            deleteStale(before);
         }
     }
 

@@ -8,8 +8,8 @@ import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameInfo;
-import dev.nightjar.core.storage.ImageFormat.ImageHead;
 import dev.nightjar.core.storage.ImageReader;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotHeader;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.log.CheckResult.Finding;
 import dev.nightjar.core.storage.segment.Segment;
@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StoredLog implements AutoCloseable {
 
-    private static final ImageHead.Account NOTHING_COUNTED = new ImageHead.Account(0, 0, 0);
+    private static final SnapshotHeader.Usage NO_USAGE = new SnapshotHeader.Usage(0, 0, 0);
 
     private final FileSystem files;
     private final Path data;
@@ -50,12 +50,12 @@ public final class StoredLog implements AutoCloseable {
      * @throws CorruptStoreException if recovery would reject the log
      */
     public static @Nullable StoredLog open(FileSystem files, Path root) throws IOException {
-        FileSystem looking = new ReadOnlyFileSystem(files);
-        StoreDirectory.Look look = StoreDirectory.look(looking, root);
-        return look.data() == null ? null : inData(looking, look.data());
+        FileSystem readOnly = new ReadOnlyFileSystem(files);
+        StoreDirectory.Inspection inspection = StoreDirectory.inspect(readOnly, root);
+        return inspection.data() == null ? null : openData(readOnly, inspection.data());
     }
 
-    static StoredLog inData(FileSystem files, Path data) throws IOException {
+    static StoredLog openData(FileSystem files, Path data) throws IOException {
         Recovery.Result inspection = Recovery.inspect(files, data, syncedPosition(files, data), false);
         for (Segment segment : inspection.segments()) {
             segment.closeFile();
@@ -65,15 +65,15 @@ public final class StoredLog implements AutoCloseable {
 
     /** Returns how far the log was durable according to the index snapshot and the corruption marker. */
     static long syncedPosition(FileSystem files, Path data) throws IOException {
-        return Math.max(syncedByImage(files, data), Recovery.markerSyncedPosition(files, data));
+        return Math.max(snapshotSyncedPosition(files, data), Recovery.markerSyncedPosition(files, data));
     }
 
-    private static long syncedByImage(FileSystem files, Path data) throws IOException {
-        if (!files.exists(data.resolve(Images.NAME))) {
+    private static long snapshotSyncedPosition(FileSystem files, Path data) throws IOException {
+        if (!files.exists(data.resolve(IndexSnapshotManager.NAME))) {
             return 0;
         }
-        try (ImageReader image = ImageReader.open(files, data.resolve(Images.NAME))) {
-            return image.end().syncedPosition();
+        try (ImageReader indexSnapshot = ImageReader.open(files, data.resolve(IndexSnapshotManager.NAME))) {
+            return indexSnapshot.footer().syncedPosition();
         } catch (CorruptStoreException e) {
             // Recovery ignores a corrupt snapshot.
             return 0;
@@ -101,7 +101,7 @@ public final class StoredLog implements AutoCloseable {
 
     /** Returns the path of the index snapshot, which may not exist. */
     public Path imagePath() {
-        return data.resolve(Images.NAME);
+        return data.resolve(IndexSnapshotManager.NAME);
     }
 
     /**
@@ -113,27 +113,27 @@ public final class StoredLog implements AutoCloseable {
         if (!files.exists(imagePath())) {
             return null;
         }
-        ImageReader image = ImageReader.open(files, imagePath());
-        if (Images.fits(image.head(), table)) {
-            return image;
+        ImageReader indexSnapshot = ImageReader.open(files, imagePath());
+        if (IndexSnapshotManager.matches(indexSnapshot.header(), table)) {
+            return indexSnapshot;
         }
-        image.close();
+        indexSnapshot.close();
         throw new CorruptStoreException(imagePath(), 0, "the index snapshot belongs to another log");
     }
 
     /**
      * Replays the records that the snapshot does not cover, or all if it is null. Each call resets the usage counters.
      */
-    public void replay(@Nullable ImageReader image, RecordStore.Replay visitor) {
+    public void replay(@Nullable ImageReader indexSnapshot, RecordStore.Replay visitor) {
         for (int i = 0; i < table.count(); i++) {
-            table.get(i).usage().restore(NOTHING_COUNTED);
+            table.get(i).usage().restore(NO_USAGE);
         }
-        new LogReplay(table, image == null ? null : image.head(), visitor, new AtomicLong()).run();
+        new LogReplay(table, indexSnapshot == null ? null : indexSnapshot.header(), visitor, new AtomicLong()).run();
     }
 
     /** Counts an unreachable change as garbage. Call after {@link #replay}. */
-    public void release(long place) {
-        table.release(place);
+    public void release(long address) {
+        table.release(address);
     }
 
     /** Returns the size of the changes that have not been released. */

@@ -36,9 +36,9 @@ final class BlockChecksums {
     /** Returns whether all blocks that overlap the range match the cache; {@code limit} is the end of the segment. */
     boolean matches(MemorySegment memory, long from, long to, long limit) {
         int[] cached = checksums;
-        for (long at = blockStart(from); at < to; at = blockEnd(at + 1, limit)) {
-            int block = (int) (at / BLOCK_BYTES);
-            if (block >= cached.length || cached[block] != checksum(memory, at, limit)) {
+        for (long pos = blockStart(from); pos < to; pos = blockEnd(pos + 1, limit)) {
+            int block = (int) (pos / BLOCK_BYTES);
+            if (block >= cached.length || cached[block] != checksum(memory, pos, limit)) {
                 return false;
             }
         }
@@ -56,8 +56,8 @@ final class BlockChecksums {
         int first = (int) (start / BLOCK_BYTES);
         int[] computed = new int[(int) ((to - from) / BLOCK_BYTES) + 2];
         int count = 0;
-        for (long at = start; at < to && blockEnd(at + 1, limit) <= to; at = blockEnd(at + 1, limit)) {
-            computed[count++] = checksum(memory, at, limit);
+        for (long pos = start; pos < to && blockEnd(pos + 1, limit) <= to; pos = blockEnd(pos + 1, limit)) {
+            computed[count++] = checksum(memory, pos, limit);
         }
         verification.run();
         int[] cached = checksums;

@@ -9,10 +9,10 @@ import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameFormat;
+import dev.nightjar.core.storage.FrameIndex;
 import dev.nightjar.core.storage.FrameInfo;
-import dev.nightjar.core.storage.FrameTable;
-import dev.nightjar.core.storage.ImageFormat.SealedSegment;
-import dev.nightjar.core.storage.Place;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SealedSegment;
+import dev.nightjar.core.storage.RecordAddress;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.StoredRecord;
 import dev.nightjar.core.storage.StoredRecord.RecordChecksum;
@@ -41,12 +41,12 @@ public final class Segment implements StoredRecord.Verifier {
      * The preallocation step: about a millisecond of writing, and few mappings per segment. Zeros are written because
      * holes are unsafe to map; see {@link FileHandle#map}.
      */
-    public static final int ROOM_BYTES = 4 << 20;
+    public static final int PREALLOCATION_BYTES = 4 << 20;
 
     /**
      * An append fails if a full disk allows less preallocation than this, because a mapping must last for many frames.
      */
-    static final int LEAST_ROOM_BYTES = 256 << 10;
+    static final int MIN_PREALLOCATION_BYTES = 256 << 10;
 
     /** Covers many frames, but is quick to read. */
     private static final int CHECKSUM_BYTES = 64 << 10;
@@ -57,7 +57,7 @@ public final class Segment implements StoredRecord.Verifier {
     private SegmentHeader header;
 
     private Path path;
-    private FrameTable table = new FrameTable();
+    private FrameIndex frameIndex = new FrameIndex();
     private final SegmentUsage usage = new SegmentUsage();
     private @Nullable FileHandle file;
     private volatile MemorySegment memory = MemorySegment.NULL;
@@ -88,7 +88,7 @@ public final class Segment implements StoredRecord.Verifier {
      * {@link #finish}.
      */
     public static Segment create(FileSystem files, Path directory, SegmentHeader header) throws IOException {
-        Path path = directory.resolve(SegmentName.of(header) + (header.isPacked() ? SegmentName.TEMPORARY_SUFFIX : ""));
+        Path path = directory.resolve(SegmentName.of(header) + (header.isMerged() ? SegmentName.TEMPORARY_SUFFIX : ""));
         FileHandle file = files.open(path, OpenMode.CREATE_NEW);
         boolean created = false;
         try {
@@ -125,13 +125,13 @@ public final class Segment implements StoredRecord.Verifier {
         return end;
     }
 
-    public long endPlace() {
-        return Place.of(header.fileId(), end);
+    public long endAddress() {
+        return RecordAddress.of(header.fileId(), end);
     }
 
     /** Returns the log position of {@link #end}. */
     public long endPosition() {
-        return Place.position(header.lastSequence(), end);
+        return RecordAddress.position(header.lastSequence(), end);
     }
 
     public boolean isSealed() {
@@ -151,42 +151,42 @@ public final class Segment implements StoredRecord.Verifier {
 
     /** Appends a frame and makes it visible to readers. */
     public void append(ByteBuffer frame, FrameInfo info, long frameRowBytes) throws IOException {
-        FileHandle target = open();
+        FileHandle target = openFile();
         long start = end;
         long newEnd = start + frame.remaining();
         target.writeFully(frame, start);
         // A merged file is not read before it is finished.
-        if (!header.isPacked() && newEnd > memory.byteSize()) {
-            makeRoom(target, newEnd);
+        if (!header.isMerged() && newEnd > memory.byteSize()) {
+            preallocate(target, newEnd);
         }
-        usage.rowsAdded(frameRowBytes);
-        frameAdded(start, newEnd, info.revision());
+        usage.addRowBytes(frameRowBytes);
+        addFrame(start, newEnd, info.revision());
     }
 
     /** Accounts for a frame that is already in the file. */
-    public void frameAdded(long start, long newEnd, long revision) {
+    public void addFrame(long start, long newEnd, long revision) {
         long before = lastRevision;
-        usage.recordsAdded(newEnd - start - FrameFormat.HEADER_BYTES);
+        usage.addRecordBytes(newEnd - start - FrameFormat.HEADER_BYTES);
         end = newEnd;
-        table.add(before, start);
+        frameIndex.add(before, start);
         lastRevision = revision;
     }
 
     /** Restores the scan result from an index snapshot instead of reading the file. */
-    public void restore(SealedSegment known) {
-        end = known.end();
-        usage.recordsAdded(known.recordBytes());
-        lastRevision = known.last().revision();
-        table = known.frames();
+    public void restore(SealedSegment scanResult) {
+        end = scanResult.end();
+        usage.addRecordBytes(scanResult.recordBytes());
+        lastRevision = scanResult.last().revision();
+        frameIndex = scanResult.frames();
     }
 
     /** Enables preallocation up to a file size, so that appends rarely extend the file. */
-    public void growTo(long bytes) {
+    public void preallocateUpTo(long bytes) {
         targetBytes = bytes;
     }
 
-    private void makeRoom(FileHandle target, long from) throws IOException {
-        long size = Math.max(from, Math.min(targetBytes, from + ROOM_BYTES));
+    private void preallocate(FileHandle target, long from) throws IOException {
+        long size = Math.max(from, Math.min(targetBytes, from + PREALLOCATION_BYTES));
         long written = from;
         try {
             ByteBuffer zeros = ByteBuffer.allocateDirect((int) Math.min(ZEROS_BYTES, size - from));
@@ -197,7 +197,7 @@ public final class Segment implements StoredRecord.Verifier {
             }
         } catch (IOException e) {
             // The frame is written, so a partial preallocation is enough unless it would need a mapping per frame.
-            if (written - from < LEAST_ROOM_BYTES) {
+            if (written - from < MIN_PREALLOCATION_BYTES) {
                 throw e;
             }
         }
@@ -216,7 +216,7 @@ public final class Segment implements StoredRecord.Verifier {
             arena = Arena.ofShared();
             mapping = arena;
         }
-        memory = open().map(bytes, arena);
+        memory = openFile().map(bytes, arena);
     }
 
     /**
@@ -228,7 +228,7 @@ public final class Segment implements StoredRecord.Verifier {
     Arena remap() throws IOException {
         Arena previous = mapping();
         Arena next = Arena.ofShared();
-        memory = open().map(end, next);
+        memory = openFile().map(end, next);
         mapping = next;
         return previous;
     }
@@ -238,14 +238,14 @@ public final class Segment implements StoredRecord.Verifier {
     }
 
     /** Durably truncates the file. For recovery only, as there must be no readers. */
-    public void cut(long offset) throws IOException {
-        FileHandle target = open();
+    public void truncate(long offset) throws IOException {
+        FileHandle target = openFile();
         target.setSize(offset);
         target.sync();
     }
 
     /** Syncs an unpublished segment if more than {@code bytes} are unsynced. */
-    public void syncBeyond(long bytes) throws IOException {
+    public void syncIfOver(long bytes) throws IOException {
         if (end - syncedBytes > bytes) {
             sync(end);
         }
@@ -255,7 +255,7 @@ public final class Segment implements StoredRecord.Verifier {
     void finish(FileSystem files) throws IOException {
         SegmentHeader finalHeader = header.withLength(end);
         Path finalPath = path.resolveSibling(SegmentName.of(finalHeader).toString());
-        FileHandle target = open();
+        FileHandle target = openFile();
         target.writeFully(finalHeader.encode(), 0);
         target.setSize(end);
         target.sync();
@@ -272,7 +272,7 @@ public final class Segment implements StoredRecord.Verifier {
     /** Makes the bytes below {@code limit} durable. */
     public void sync(long limit) throws IOException {
         if (syncedBytes < limit) {
-            open().sync();
+            openFile().sync();
             syncedBytes = limit;
         }
     }
@@ -343,7 +343,7 @@ public final class Segment implements StoredRecord.Verifier {
         }
     }
 
-    private FileHandle open() {
+    private FileHandle openFile() {
         FileHandle target = file;
         if (target == null) {
             throw new IllegalStateException(path + " is sealed");
@@ -364,11 +364,11 @@ public final class Segment implements StoredRecord.Verifier {
     /**
      * Returns the number of bytes that a merge would keep.
      *
-     * @param rowsAreVoid whether all rows have been rewritten after this segment
+     * @param rowsAreObsolete whether all rows have been rewritten after this segment
      * @param cleanBefore the lowest clean revision of the preceding segments
      */
-    public long neededBytes(boolean rowsAreVoid, long cleanBefore) {
-        return usage.neededBytes(rowsAreVoid, cleanBefore >= lastRevision);
+    public long liveBytes(boolean rowsAreObsolete, long cleanBefore) {
+        return usage.liveBytes(rowsAreObsolete, cleanBefore >= lastRevision);
     }
 
     /**
@@ -376,8 +376,8 @@ public final class Segment implements StoredRecord.Verifier {
      *
      * @param last the state after the last frame
      */
-    public @Nullable SealedSegment sealed(FrameInfo last) {
-        return isSealed() ? new SealedSegment(end, usage.recordBytes(), last, table) : null;
+    public @Nullable SealedSegment scanResult(FrameInfo last) {
+        return isSealed() ? new SealedSegment(end, usage.recordBytes(), last, frameIndex) : null;
     }
 
     /** Verifies and returns the record at an offset below {@link #end}. */
@@ -394,7 +394,7 @@ public final class Segment implements StoredRecord.Verifier {
         }
         MemorySegment source = memory;
         long covered = RecordChecksum.coveredEnd(source, offset, limit);
-        if (!RecordChecksum.matches(source, offset, covered, Place.of(header.fileId(), offset))) {
+        if (!RecordChecksum.matches(source, offset, covered, RecordAddress.of(header.fileId(), offset))) {
             verifyBlocks(offset, covered);
         }
     }
@@ -409,7 +409,7 @@ public final class Segment implements StoredRecord.Verifier {
         }
         long blocksStart = BlockChecksums.blockStart(from);
         long blocksEnd = BlockChecksums.blockEnd(to, limit);
-        long first = Math.max(SegmentHeader.BYTES, table.floor(blocksStart));
+        long first = Math.max(SegmentHeader.BYTES, frameIndex.floor(blocksStart));
         long last = first;
         while (last < blocksEnd) {
             last += frameHeader(last).totalBytes();
@@ -420,8 +420,8 @@ public final class Segment implements StoredRecord.Verifier {
         long framesStart = first;
         long framesEnd = last;
         blocks.load(source, framesStart, framesEnd, limit, () -> {
-            for (long at = framesStart; at < framesEnd; ) {
-                at += verifyFrame(at).totalBytes();
+            for (long pos = framesStart; pos < framesEnd; ) {
+                pos += verifyFrame(pos).totalBytes();
             }
         });
     }
@@ -445,12 +445,12 @@ public final class Segment implements StoredRecord.Verifier {
     }
 
     public FrameFormat.Origin origin(long frameOffset) {
-        return new FrameFormat.Origin(header.storeId(), Place.of(header.fileId(), frameOffset));
+        return new FrameFormat.Origin(header.storeId(), RecordAddress.of(header.fileId(), frameOffset));
     }
 
     /** Reports corruption to the listener and returns the exception to throw. */
-    UncheckedIOException corrupt(long offset, String what) {
-        CorruptStoreException finding = new CorruptStoreException(path, offset, what);
+    UncheckedIOException corrupt(long offset, String description) {
+        CorruptStoreException finding = new CorruptStoreException(path, offset, description);
         corruptionListener.accept(finding);
         return new UncheckedIOException(finding.getMessage(), finding);
     }
@@ -465,7 +465,7 @@ public final class Segment implements StoredRecord.Verifier {
 
     /** Returns the offset of a frame that only lower revisions precede. */
     long seek(long revision) {
-        return Math.max(SegmentHeader.BYTES, table.seek(revision));
+        return Math.max(SegmentHeader.BYTES, frameIndex.seek(revision));
     }
 
     /** Visits every record from the frame at {@code from} on. */
@@ -473,10 +473,10 @@ public final class Segment implements StoredRecord.Verifier {
         MemorySegment source = memory;
         for (long offset = from; offset < end; ) {
             long frameEnd = offset + verifyFrame(offset).totalBytes();
-            for (long at = offset + FrameFormat.HEADER_BYTES; at < frameEnd; ) {
-                StoredRecord record = new StoredRecord(source, at);
-                visitor.record(Place.of(header.fileId(), at), record);
-                at += record.totalBytes();
+            for (long pos = offset + FrameFormat.HEADER_BYTES; pos < frameEnd; ) {
+                StoredRecord record = new StoredRecord(source, pos);
+                visitor.record(RecordAddress.of(header.fileId(), pos), record);
+                pos += record.totalBytes();
             }
             offset = frameEnd;
         }

@@ -72,7 +72,7 @@ public record SegmentHeader(
      *
      * @param cleanRevision the revision up to which compaction had finished when the merge started
      */
-    public static SegmentHeader packed(SegmentHeader first, SegmentHeader last, int fileId, long cleanRevision) {
+    public static SegmentHeader merged(SegmentHeader first, SegmentHeader last, int fileId, long cleanRevision) {
         return new SegmentHeader(
                 first.storeId,
                 fileId,
@@ -103,7 +103,7 @@ public record SegmentHeader(
         return before.revision() + 1;
     }
 
-    public boolean isPacked() {
+    public boolean isMerged() {
         return length != 0;
     }
 

@@ -12,33 +12,36 @@ import org.jspecify.annotations.Nullable;
  * The name of a segment file, such as {@code 0000002a-00000000001f4a21-0000002b.seg}: first sequence, first main
  * revision and file ID in hexadecimal. Merged segments end in {@code .pack}. Names sort in log order.
  */
-public record SegmentName(int firstSequence, long firstRevision, int fileId, boolean packed)
+public record SegmentName(int firstSequence, long firstRevision, int fileId, boolean merged)
         implements Comparable<SegmentName> {
 
     /** Suffix of files that are still being written. Recovery deletes them. */
     public static final String TEMPORARY_SUFFIX = ".tmp";
 
-    private static final String GROWING = ".seg";
-    private static final String PACKED = ".pack";
-    private static final int STEM = 8 + 1 + 16 + 1 + 8;
+    private static final String SEGMENT_SUFFIX = ".seg";
+    private static final String MERGED_SUFFIX = ".pack";
+    private static final int STEM_LENGTH = 8 + 1 + 16 + 1 + 8;
 
     public static SegmentName of(SegmentHeader header) {
-        return new SegmentName(header.firstSequence(), header.firstRevision(), header.fileId(), header.isPacked());
+        return new SegmentName(header.firstSequence(), header.firstRevision(), header.fileId(), header.isMerged());
     }
 
     /** Returns null if this is not a segment name. */
     public static @Nullable SegmentName parse(String name) {
-        boolean packed = name.endsWith(PACKED);
-        int stem = name.length() - (packed ? PACKED : GROWING).length();
-        if (stem != STEM || !(packed || name.endsWith(GROWING)) || name.charAt(8) != '-' || name.charAt(25) != '-') {
+        boolean merged = name.endsWith(MERGED_SUFFIX);
+        int stem = name.length() - (merged ? MERGED_SUFFIX : SEGMENT_SUFFIX).length();
+        if (stem != STEM_LENGTH
+                || !(merged || name.endsWith(SEGMENT_SUFFIX))
+                || name.charAt(8) != '-'
+                || name.charAt(25) != '-') {
             return null;
         }
         try {
             return new SegmentName(
                     HexFormat.fromHexDigits(name, 0, 8),
                     HexFormat.fromHexDigitsToLong(name, 9, 25),
-                    HexFormat.fromHexDigits(name, 26, STEM),
-                    packed);
+                    HexFormat.fromHexDigits(name, 26, STEM_LENGTH),
+                    merged);
         } catch (NumberFormatException e) {
             return null;
         }
@@ -56,7 +59,7 @@ public record SegmentName(int firstSequence, long firstRevision, int fileId, boo
                 + hex.toHexDigits(firstRevision)
                 + '-'
                 + hex.toHexDigits(fileId)
-                + (packed ? PACKED : GROWING);
+                + (merged ? MERGED_SUFFIX : SEGMENT_SUFFIX);
     }
 
     /** Among files with the same first sequence the newest comes first, as it is the merge of the others. */
@@ -75,7 +78,7 @@ public record SegmentName(int firstSequence, long firstRevision, int fileId, boo
                 && name.firstSequence == firstSequence
                 && name.firstRevision == firstRevision
                 && name.fileId == fileId
-                && name.packed == packed;
+                && name.merged == merged;
     }
 
     @Override

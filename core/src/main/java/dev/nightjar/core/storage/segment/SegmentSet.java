@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
 public final class SegmentSet {
 
     private final FileSystem files;
-    private final Path data;
+    private final Path dataDirectory;
     private final Unmapper unmapper;
     private volatile SegmentTable table;
 
@@ -40,13 +40,13 @@ public final class SegmentSet {
 
     private final AtomicInteger nextFileId;
     /** Whether a segment has been added whose name may not be durable; set before the segment gets a frame. */
-    private volatile boolean namesChanged;
+    private volatile boolean directoryDirty;
 
     private final Consumer<CorruptStoreException> corruptionListener;
 
     public SegmentSet(
             FileSystem files,
-            Path data,
+            Path dataDirectory,
             List<Segment> segments,
             int nextFileId,
             Executor background,
@@ -54,14 +54,14 @@ public final class SegmentSet {
         this.corruptionListener = corruptionListener;
         segments.forEach(segment -> segment.onCorruption(corruptionListener));
         this.files = files;
-        this.data = data;
+        this.dataDirectory = dataDirectory;
         this.unmapper = new Unmapper(background);
-        this.table = new SegmentTable(segments, List.of(), unmapper::tableReleased);
+        this.table = new SegmentTable(segments, List.of(), unmapper::onTableReleased);
         this.nextFileId = new AtomicInteger(nextFileId);
     }
 
-    public Path data() {
-        return data;
+    public Path dataDirectory() {
+        return dataDirectory;
     }
 
     /** Returns the current table without retaining it. Safe for metadata, but not for mapped bytes. */
@@ -78,50 +78,50 @@ public final class SegmentSet {
         return current;
     }
 
-    public int takeFileId() {
+    public int allocateFileId() {
         return nextFileId.getAndIncrement();
     }
 
     /** Returns the size of deleted files that are still mapped. */
-    public long removedBytes() {
+    public long deletedBytes() {
         return unmapper.diskBytes();
     }
 
-    public void syncNames() throws IOException {
-        files.syncDirectory(data);
+    public void syncDirectory() throws IOException {
+        files.syncDirectory(dataDirectory);
     }
 
     /** Syncs the directory if a segment was added since the last call. */
-    public void syncChangedNames() throws IOException {
-        if (namesChanged) {
-            namesChanged = false;
-            syncNames();
+    public void syncDirectoryIfDirty() throws IOException {
+        if (directoryDirty) {
+            directoryDirty = false;
+            syncDirectory();
         }
     }
 
     /** Creates and publishes a new active segment. */
     public Segment add(SegmentHeader header, long targetBytes) throws IOException {
-        Segment next = Segment.create(files, data, header);
+        Segment next = Segment.create(files, dataDirectory, header);
         try {
             next.mapWritten();
         } catch (IOException e) {
             discard(next);
             throw e;
         }
-        next.growTo(targetBytes);
+        next.preallocateUpTo(targetBytes);
         next.onCorruption(corruptionListener);
-        namesChanged = true;
+        directoryDirty = true;
         publish(before -> before.with(next)).close();
         return next;
     }
 
     /** Consolidates the mappings of a full segment into one. */
     public void remap(Segment full) throws IOException {
-        Arena outgrown = full.remap();
+        Arena oldMapping = full.remap();
         SegmentTable before;
         synchronized (this) {
             before = publish(SegmentTable::copy);
-            unmapper.add(outgrown, earlierWith(full), 0);
+            unmapper.add(oldMapping, earlierWith(full), 0);
         }
         before.close();
     }
@@ -152,8 +152,8 @@ public final class SegmentSet {
     }
 
     /** Creates the temporary output file of a merge. */
-    public Segment createPacked(SegmentHeader header) throws IOException {
-        return Segment.create(files, data, header);
+    public Segment createMerged(SegmentHeader header) throws IOException {
+        return Segment.create(files, dataDirectory, header);
     }
 
     /** Closes and deletes a segment that was never published. */
@@ -163,18 +163,18 @@ public final class SegmentSet {
     }
 
     /** Renames a complete merged segment and publishes it in place of its sources. */
-    public void install(Segment packed, List<Segment> run) throws IOException {
-        packed.finish(files);
-        packed.onCorruption(corruptionListener);
-        syncNames();
-        publish(before -> before.replace(run, packed)).close();
+    public void install(Segment merged, List<Segment> sources) throws IOException {
+        merged.finish(files);
+        merged.onCorruption(corruptionListener);
+        syncDirectory();
+        publish(before -> before.replace(sources, merged)).close();
     }
 
     /** Deletes the sources of a merge, once the index no longer points to them. */
-    public void retire(List<Segment> run) throws IOException {
+    public void retire(List<Segment> sources) throws IOException {
         publish(SegmentTable::withoutRetired).close();
         unmapper.unmapUnused();
-        for (Segment segment : run) {
+        for (Segment segment : sources) {
             files.delete(segment.path());
         }
     }
@@ -229,7 +229,7 @@ public final class SegmentSet {
         }
 
         /** Called after the last reference to a table has been released. */
-        void tableReleased() {
+        void onTableReleased() {
             if (!obsolete.isEmpty()) {
                 try {
                     background.execute(this::unmapUnused);

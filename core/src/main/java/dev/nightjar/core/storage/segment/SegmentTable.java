@@ -5,7 +5,7 @@
 package dev.nightjar.core.storage.segment;
 
 import dev.nightjar.core.storage.FrameFormat;
-import dev.nightjar.core.storage.Place;
+import dev.nightjar.core.storage.RecordAddress;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.RefCount;
 import dev.nightjar.core.storage.StoredRecord;
@@ -44,11 +44,11 @@ public final class SegmentTable implements RecordStore.Snapshot {
         this.onRelease = onRelease;
         this.order = order.toArray(Segment[]::new);
         this.byFile = new Segment[Integer.highestOneBit(4 * (order.size() + retired.size()))];
-        order.forEach(this::enter);
-        retired.forEach(this::enter);
+        order.forEach(this::addToIndex);
+        retired.forEach(this::addToIndex);
     }
 
-    private void enter(Segment segment) {
+    private void addToIndex(Segment segment) {
         int slot = segment.header().fileId() & (byFile.length - 1);
         while (byFile[slot] != null) {
             slot = (slot + 1) & (byFile.length - 1);
@@ -57,18 +57,18 @@ public final class SegmentTable implements RecordStore.Snapshot {
     }
 
     SegmentTable with(Segment added) {
-        List<Segment> more = new ArrayList<>(Arrays.asList(order));
-        more.add(added);
-        return new SegmentTable(more, retired(), onRelease);
+        List<Segment> extended = new ArrayList<>(Arrays.asList(order));
+        extended.add(added);
+        return new SegmentTable(extended, retired(), onRelease);
     }
 
     /** Returns a table in which a merged segment replaces its sources, which become retired. */
-    SegmentTable replace(List<Segment> run, Segment packed) {
+    SegmentTable replace(List<Segment> sources, Segment merged) {
         List<Segment> changed = new ArrayList<>(Arrays.asList(order));
-        int at = changed.indexOf(run.getFirst());
-        changed.subList(at, at + run.size()).clear();
-        changed.add(at, packed);
-        return new SegmentTable(changed, run, onRelease);
+        int pos = changed.indexOf(sources.getFirst());
+        changed.subList(pos, pos + sources.size()).clear();
+        changed.add(pos, merged);
+        return new SegmentTable(changed, sources, onRelease);
     }
 
     SegmentTable withoutRetired() {
@@ -160,13 +160,13 @@ public final class SegmentTable implements RecordStore.Snapshot {
     }
 
     /** Counts a change as garbage. Returns its size, or 0 if its file is gone. */
-    public long release(long place) {
-        Segment segment = find(Place.fileId(place));
+    public long release(long address) {
+        Segment segment = find(RecordAddress.fileId(address));
         if (segment == null) {
             return 0;
         }
-        StoredRecord record = segment.read(Place.offset(place));
-        segment.usage().released(record);
+        StoredRecord record = segment.read(RecordAddress.offset(address));
+        segment.usage().release(record);
         return record.totalBytes();
     }
 
@@ -211,9 +211,9 @@ public final class SegmentTable implements RecordStore.Snapshot {
     }
 
     @Override
-    public @Nullable StoredRecord read(long place) {
-        Segment segment = find(Place.fileId(place));
-        return segment == null ? null : segment.read(Place.offset(place));
+    public @Nullable StoredRecord read(long address) {
+        Segment segment = find(RecordAddress.fileId(address));
+        return segment == null ? null : segment.read(RecordAddress.offset(address));
     }
 
     @Override
@@ -242,7 +242,7 @@ public final class SegmentTable implements RecordStore.Snapshot {
         private int nextSegment;
 
         // Offsets of the next record, the end of its frame, and the readable end of its segment.
-        private long at;
+        private long pos;
         private long frameEnd;
         private long limit;
 
@@ -255,9 +255,9 @@ public final class SegmentTable implements RecordStore.Snapshot {
 
         @Override
         public @Nullable StoredRecord next() {
-            while (at < frameEnd || nextFrame()) {
-                StoredRecord record = segments[nextSegment - 1].read(at);
-                at += record.totalBytes();
+            while (pos < frameEnd || nextFrame()) {
+                StoredRecord record = segments[nextSegment - 1].read(pos);
+                pos += record.totalBytes();
                 if (record.type().isChange() && record.revision() >= from) {
                     if (record.revision() <= to) {
                         return record;
@@ -275,11 +275,11 @@ public final class SegmentTable implements RecordStore.Snapshot {
                     continue; // an empty segment
                 }
                 FrameFormat.Header frame = segments[nextSegment - 1].frameHeader(frameEnd);
-                at = frameEnd + FrameFormat.HEADER_BYTES;
+                pos = frameEnd + FrameFormat.HEADER_BYTES;
                 frameEnd += frame.totalBytes();
                 if (frame.info().revision() < from) {
-                    at = frameEnd;
-                } else if (at < frameEnd) {
+                    pos = frameEnd;
+                } else if (pos < frameEnd) {
                     return true;
                 }
             }
@@ -294,14 +294,14 @@ public final class SegmentTable implements RecordStore.Snapshot {
             // Seek before reading the end, so that the frame starts at or before it.
             frameEnd = segment.seek(from);
             limit = segment.end();
-            at = frameEnd;
+            pos = frameEnd;
             return true;
         }
 
         private void end() {
             nextSegment = segments.length;
             limit = frameEnd;
-            at = frameEnd;
+            pos = frameEnd;
         }
     }
 }

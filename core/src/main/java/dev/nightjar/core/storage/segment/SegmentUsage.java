@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.storage.segment;
 
-import dev.nightjar.core.storage.ImageFormat.ImageHead;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotHeader;
 import dev.nightjar.core.storage.RecordType;
 import dev.nightjar.core.storage.StoredRecord;
 import java.util.concurrent.atomic.AtomicLong;
@@ -23,18 +23,18 @@ public final class SegmentUsage {
 
     private final AtomicLong releasedTombstones = new AtomicLong();
 
-    void recordsAdded(long bytes) {
+    void addRecordBytes(long bytes) {
         long before = recordBytes;
         recordBytes = before + bytes;
     }
 
-    public void rowsAdded(long bytes) {
+    public void addRowBytes(long bytes) {
         long before = rowBytes;
         rowBytes = before + bytes;
     }
 
     /** Counts an unreachable change as garbage. */
-    public void released(StoredRecord change) {
+    public void release(StoredRecord change) {
         (change.type() == RecordType.TOMBSTONE ? releasedTombstones : releasedPuts).addAndGet(change.totalBytes());
     }
 
@@ -59,24 +59,24 @@ public final class SegmentUsage {
     /**
      * Returns the number of bytes that a merge would keep.
      *
-     * @param rowsAreVoid whether all rows have been rewritten after this segment
-     * @param tombstonesAreVoid whether the released tombstones shadow nothing in earlier segments
+     * @param rowsAreObsolete whether all rows have been rewritten after this segment
+     * @param tombstonesAreObsolete whether the released tombstones shadow nothing in earlier segments
      */
-    long neededBytes(boolean rowsAreVoid, boolean tombstonesAreVoid) {
+    long liveBytes(boolean rowsAreObsolete, boolean tombstonesAreObsolete) {
         return recordBytes
                 - releasedPuts.get()
-                - (tombstonesAreVoid ? releasedTombstones.get() : 0)
-                - (rowsAreVoid ? rowBytes : 0);
+                - (tombstonesAreObsolete ? releasedTombstones.get() : 0)
+                - (rowsAreObsolete ? rowBytes : 0);
     }
 
     /** Returns the counters to store in an index snapshot. */
-    public ImageHead.Account account() {
-        return new ImageHead.Account(rowBytes, releasedPuts.get(), releasedTombstones.get());
+    public SnapshotHeader.Usage counters() {
+        return new SnapshotHeader.Usage(rowBytes, releasedPuts.get(), releasedTombstones.get());
     }
 
-    public void restore(ImageHead.Account account) {
-        rowBytes = account.rowBytes();
-        releasedPuts.set(account.releasedPuts());
-        releasedTombstones.set(account.releasedTombstones());
+    public void restore(SnapshotHeader.Usage counters) {
+        rowBytes = counters.rowBytes();
+        releasedPuts.set(counters.releasedPuts());
+        releasedTombstones.set(counters.releasedTombstones());
     }
 }

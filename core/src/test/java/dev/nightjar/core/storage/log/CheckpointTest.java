@@ -4,9 +4,9 @@
  */
 package dev.nightjar.core.storage.log;
 
-import static dev.nightjar.core.storage.LogSteps.all;
-import static dev.nightjar.core.storage.LogSteps.append;
-import static dev.nightjar.core.storage.LogSteps.info;
+import static dev.nightjar.core.storage.TestRecords.append;
+import static dev.nightjar.core.storage.TestRecords.info;
+import static dev.nightjar.core.storage.TestRecords.readAll;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -34,7 +34,7 @@ class CheckpointTest {
             for (int revision = 2; revision < 100; revision++) {
                 append(log, revision, "k" + revision, "value");
             }
-            before = all(log);
+            before = readAll(log);
             log.cut();
             log.checkpoint(copy);
             for (int revision = 100; revision < 200; revision++) {
@@ -43,12 +43,12 @@ class CheckpointTest {
         }
         SegmentLog.restore(options(), copy);
         try (SegmentLog log = open()) {
-            assertThat(all(log)).isEqualTo(before);
+            assertThat(readAll(log)).isEqualTo(before);
             assertThat(log.last()).isEqualTo(info(99, 99));
             append(log, 100, "other", "value");
         }
         try (SegmentLog log = open()) {
-            assertThat(all(log)).hasSize(before.size() + 1);
+            assertThat(readAll(log)).hasSize(before.size() + 1);
         }
         // Writes after the restore did not modify the checkpoint.
         SegmentLog.restore(new SegmentLog.Options(files, Path.of("/third"), 2048, 9, Runnable::run), copy);
@@ -64,7 +64,7 @@ class CheckpointTest {
         }
         SegmentLog.restore(options(), copy);
         try (SegmentLog log = open()) {
-            assertThat(all(log)).isEmpty();
+            assertThat(readAll(log)).isEmpty();
             assertThat(log.last()).isEqualTo(FrameInfo.FRESH);
         }
     }
@@ -97,9 +97,9 @@ class CheckpointTest {
         HostileFileSystem incomplete = files.copy();
         incomplete.lose(copy.resolve("checkpoint"));
         assertRestoreFails(incomplete, copy);
-        for (int at = 0; at < length; at++) {
+        for (int pos = 0; pos < length; pos++) {
             HostileFileSystem flipped = files.copy();
-            flipped.flip(segment, at, 1);
+            flipped.flip(segment, pos, 1);
             assertRestoreFails(flipped, copy);
         }
         HostileFileSystem longer = files.copy();
@@ -117,7 +117,7 @@ class CheckpointTest {
     private static void assertRestoreFails(HostileFileSystem files, Path copy) throws IOException {
         assertThatThrownBy(() -> SegmentLog.restore(other(files), copy)).isInstanceOf(IOException.class);
         try (SegmentLog log = SegmentLog.open(other(files))) {
-            assertThat(all(log)).containsExactly("2 other 1");
+            assertThat(readAll(log)).containsExactly("2 other 1");
         }
     }
 

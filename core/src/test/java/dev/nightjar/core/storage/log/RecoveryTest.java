@@ -4,8 +4,8 @@
  */
 package dev.nightjar.core.storage.log;
 
-import static dev.nightjar.core.storage.LogSteps.all;
-import static dev.nightjar.core.storage.LogSteps.append;
+import static dev.nightjar.core.storage.TestRecords.append;
+import static dev.nightjar.core.storage.TestRecords.readAll;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -49,28 +49,28 @@ class RecoveryTest {
         for (long cut = start; cut < end; cut++) {
             HostileFileSystem torn = files.copy();
             torn.truncate(segment, cut);
-            assertCutBefore4(torn);
+            assertTruncatedBeforeRevision4(torn);
             HostileFileSystem zeroed = files.copy();
             zeroed.truncate(segment, cut);
             try (FileHandle file = zeroed.open(segment, OpenMode.READ_WRITE)) {
                 file.setSize(TORN_SEGMENT_BYTES);
             }
-            assertCutBefore4(zeroed);
+            assertTruncatedBeforeRevision4(zeroed);
             HostileFileSystem flipped = files.copy();
             flipped.flip(segment, cut, 0x10);
-            assertCutBefore4(flipped);
+            assertTruncatedBeforeRevision4(flipped);
         }
         log.close();
     }
 
-    private static void assertCutBefore4(HostileFileSystem files) throws IOException {
+    private static void assertTruncatedBeforeRevision4(HostileFileSystem files) throws IOException {
         try (SegmentLog log = open(files, TORN_SEGMENT_BYTES)) {
-            assertThat(all(log)).containsExactly("2 a one", "3 b two");
+            assertThat(readAll(log)).containsExactly("2 a one", "3 b two");
             assertThat(log.last().appliedIndex()).isEqualTo(3);
             append(log, 4, "d", "after");
         }
         try (SegmentLog log = open(files, TORN_SEGMENT_BYTES)) {
-            assertThat(all(log)).containsExactly("2 a one", "3 b two", "4 d after");
+            assertThat(readAll(log)).containsExactly("2 a one", "3 b two", "4 d after");
         }
     }
 
@@ -85,9 +85,9 @@ class RecoveryTest {
             file.setSize(8 << 20);
         }
         try (SegmentLog restarted = open(killed, 1 << 20)) {
-            assertThat(all(restarted)).containsExactly("2 a one");
+            assertThat(readAll(restarted)).containsExactly("2 a one");
             append(restarted, 3, "b", "two");
-            assertThat(all(restarted)).containsExactly("2 a one", "3 b two");
+            assertThat(readAll(restarted)).containsExactly("2 a one", "3 b two");
         }
         log.close();
     }
@@ -99,30 +99,31 @@ class RecoveryTest {
         HostileFileSystem full = files.copy();
         full.setFreeBytes(0);
         try (SegmentLog restarted = open(full, 64 << 20)) {
-            assertThat(all(restarted)).containsExactly("2 a one");
+            assertThat(readAll(restarted)).containsExactly("2 a one");
             assertThatThrownBy(() -> append(restarted, 3, "b", "two"))
                     .isInstanceOf(StoreFailedException.class)
                     .hasMessageContaining("No space left on device");
         }
         full.setFreeBytes(Long.MAX_VALUE);
         try (SegmentLog restarted = open(full, 64 << 20)) {
-            assertThat(all(restarted)).containsExactly("2 a one");
+            assertThat(readAll(restarted)).containsExactly("2 a one");
         }
         log.close();
     }
 
     @Test
     void space_is_preallocated_in_steps_and_trimmed_on_close() throws IOException {
-        long segmentBytes = 2L * Segment.ROOM_BYTES;
+        long segmentBytes = 2L * Segment.PREALLOCATION_BYTES;
         try (SegmentLog log = open(files, segmentBytes)) {
             append(log, 2, "a", "one");
             Path segment = DATA.resolve(files.list(DATA).getFirst());
             long end = log.sizeBytes();
-            assertThat(files.content(segment)).hasSize((int) end + Segment.ROOM_BYTES);
-            append(log, 3, "b", "x".repeat(Segment.ROOM_BYTES));
+            assertThat(files.content(segment)).hasSize((int) end + Segment.PREALLOCATION_BYTES);
+            append(log, 3, "b", "x".repeat(Segment.PREALLOCATION_BYTES));
             assertThat(files.content(segment)).hasSize((int) segmentBytes);
         }
-        assertThat(files.content(DATA.resolve(files.list(DATA).getFirst()))).hasSizeLessThan(Segment.ROOM_BYTES + 1000);
+        assertThat(files.content(DATA.resolve(files.list(DATA).getFirst())))
+                .hasSizeLessThan(Segment.PREALLOCATION_BYTES + 1000);
     }
 
     @Test
@@ -139,15 +140,15 @@ class RecoveryTest {
             boolean last = name.equals(names.getLast());
             // The last frame only records the synced position, so losing it loses no data.
             int length = files.content(segment).length - (last ? FrameFormat.HEADER_BYTES : 0);
-            for (int at = 0; at < length; at++) {
+            for (int pos = 0; pos < length; pos++) {
                 HostileFileSystem damaged = files.copy();
-                damaged.flip(segment, at, 1 << (at % 8));
-                CorruptStoreException refusal =
+                damaged.flip(segment, pos, 1 << (pos % 8));
+                CorruptStoreException failure =
                         catchThrowableOfType(CorruptStoreException.class, () -> open(damaged, 600));
-                assertThat(refusal).as("%s at %d", name, at).isNotNull();
-                assertThat(refusal.file()).isEqualTo(segment.toString());
-                assertThat(refusal.offset()).isBetween(0L, (long) at);
-                assertThat(refusal).hasMessageContaining(name).hasMessageContaining("offset " + refusal.offset());
+                assertThat(failure).as("%s at %d", name, pos).isNotNull();
+                assertThat(failure.file()).isEqualTo(segment.toString());
+                assertThat(failure.offset()).isBetween(0L, (long) pos);
+                assertThat(failure).hasMessageContaining(name).hasMessageContaining("offset " + failure.offset());
             }
         }
     }
@@ -178,23 +179,23 @@ class RecoveryTest {
     @Test
     void frame_embedded_in_a_value_is_ignored() throws IOException {
         HostileFileSystem other = new HostileFileSystem();
-        byte[] image;
+        byte[] frameBytes;
         try (SegmentLog log = open(other, TORN_SEGMENT_BYTES)) {
             append(log, 2, "a", "one");
             append(log, 3, "a", "one");
             log.sync();
             append(log, 4, "a", "one");
-            image = other.content(DATA.resolve(other.list(DATA).getFirst()));
+            frameBytes = other.content(DATA.resolve(other.list(DATA).getFirst()));
         }
         SegmentLog log = open(files, TORN_SEGMENT_BYTES);
         append(log, 2, "k", "kept");
         long torn = log.sizeBytes();
-        append(log, 3, "evil", new String(image, 0, 600, ISO_8859_1));
+        append(log, 3, "evil", new String(frameBytes, 0, 600, ISO_8859_1));
         Path segment = DATA.resolve(files.list(DATA).getFirst());
         HostileFileSystem damaged = files.copy();
         damaged.flip(segment, torn + 20, 1);
         try (SegmentLog again = open(damaged, TORN_SEGMENT_BYTES)) {
-            assertThat(all(again)).containsExactly("2 k kept");
+            assertThat(readAll(again)).containsExactly("2 k kept");
         }
         log.close();
     }
@@ -214,14 +215,14 @@ class RecoveryTest {
     private static void powerLoss(Random random) throws IOException {
         HostileFileSystem disk = new HostileFileSystem();
         long revision = 1;
-        for (int life = 0; life < 4; life++) {
+        for (int restart = 0; restart < 4; restart++) {
             Queue<Runnable> background = new ArrayDeque<>();
             SegmentLog log = SegmentLog.open(new SegmentLog.Options(disk, STORE, 1500, 7, background::add));
             long durable = log.last().appliedIndex();
             assertThat(log.last().revision())
                     .isEqualTo(log.last().appliedIndex() == 0 ? 1 : log.last().appliedIndex());
             revision = log.last().revision();
-            assertThat(all(log)).hasSize((int) revision - 1);
+            assertThat(readAll(log)).hasSize((int) revision - 1);
             int steps = random.nextInt(60);
             for (int i = 0; i < steps; i++) {
                 switch (random.nextInt(12)) {
@@ -238,7 +239,7 @@ class RecoveryTest {
             try (SegmentLog recovered = open(after, 1500)) {
                 long applied = recovered.last().appliedIndex();
                 assertThat(applied).isBetween(durable, revision == 1 ? 0 : revision);
-                assertThat(all(recovered)).hasSize(applied == 0 ? 0 : (int) applied - 1);
+                assertThat(readAll(recovered)).hasSize(applied == 0 ? 0 : (int) applied - 1);
             }
             disk = after;
         }
@@ -259,13 +260,13 @@ class RecoveryTest {
             log.checkpoint(copy);
             HostileFileSystem after = disk.crash(random);
             try (SegmentLog again = open(after, 1500)) {
-                assertThat(all(again)).hasSize(8);
+                assertThat(readAll(again)).hasSize(8);
                 append(again, 10, "more", "value");
             }
             SegmentLog.Options other = new SegmentLog.Options(after, Path.of("/other"), 1500, 8, Runnable::run);
             SegmentLog.restore(other, copy);
             try (SegmentLog restored = SegmentLog.open(other)) {
-                assertThat(all(restored)).as("seed %d", seed).hasSize(8);
+                assertThat(readAll(restored)).as("seed %d", seed).hasSize(8);
             }
         }
     }
@@ -292,7 +293,7 @@ class RecoveryTest {
                 assertThat(e).hasMessageContaining("No space left");
             }
             try (SegmentLog log = open(disk.crash(random), 1500)) {
-                List<String> found = all(log);
+                List<String> found = readAll(log);
                 assertThat(found).isIn(List.of("2 old 1"), List.of("2 old 1", "3 new 2"));
                 if (restored) {
                     assertThat(found).hasSize(1);
@@ -313,7 +314,7 @@ class RecoveryTest {
                 assertThat(e).hasMessageContaining("No space left");
             }
             try (SegmentLog log = open(disk.crash(random), 1500)) {
-                assertThat(all(log)).isEmpty();
+                assertThat(readAll(log)).isEmpty();
                 append(log, 2, "a", "1");
             }
         }

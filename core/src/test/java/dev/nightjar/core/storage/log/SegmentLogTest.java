@@ -4,11 +4,11 @@
  */
 package dev.nightjar.core.storage.log;
 
-import static dev.nightjar.core.storage.LogSteps.all;
-import static dev.nightjar.core.storage.LogSteps.append;
-import static dev.nightjar.core.storage.LogSteps.info;
-import static dev.nightjar.core.storage.LogSteps.put;
-import static dev.nightjar.core.storage.LogSteps.text;
+import static dev.nightjar.core.storage.TestRecords.append;
+import static dev.nightjar.core.storage.TestRecords.info;
+import static dev.nightjar.core.storage.TestRecords.put;
+import static dev.nightjar.core.storage.TestRecords.readAll;
+import static dev.nightjar.core.storage.TestRecords.text;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -55,7 +55,7 @@ class SegmentLogTest {
             assertThat(log.last()).isEqualTo(info(5, 3));
         }
         try (SegmentLog log = open()) {
-            assertThat(all(log)).containsExactly("2 a one", "3 b ");
+            assertThat(readAll(log)).containsExactly("2 a one", "3 b ");
             assertThat(log.last()).isEqualTo(info(5, 3));
         }
     }
@@ -90,34 +90,34 @@ class SegmentLogTest {
             assertThat(files.list(DATA)).hasSize(1);
             for (int from = 2; from < 2000; from += 13) {
                 long[] first = {0};
-                long asked = from;
+                long requested = from;
                 assertThat(log.snapshot().scan(from, 1999, record -> {
                             first[0] = record.revision();
                             return false;
                         }))
-                        .isEqualTo(asked);
-                assertThat(first[0]).isEqualTo(asked);
+                        .isEqualTo(requested);
+                assertThat(first[0]).isEqualTo(requested);
             }
         }
     }
 
     @Test
     void frame_may_exceed_the_segment_size() throws IOException {
-        List<Long> places = new ArrayList<>();
+        List<Long> addresses = new ArrayList<>();
         try (SegmentLog log = open()) {
             append(log, 2, "a", "before");
             Frame frame = log.begin();
             for (int revision = 3; revision < 100; revision++) {
-                places.add(put(frame, revision, "big" + revision, "x".repeat(30_000)));
+                addresses.add(put(frame, revision, "big" + revision, "x".repeat(30_000)));
             }
             log.append(frame, info(2, 99));
             append(log, 100, "b", "after");
-            assertThat(text(log, places.getLast())).startsWith("99 big99 xxx");
-            assertThat(all(log)).hasSize(99);
+            assertThat(text(log, addresses.getLast())).startsWith("99 big99 xxx");
+            assertThat(readAll(log)).hasSize(99);
         }
         try (SegmentLog log = open()) {
-            assertThat(all(log)).hasSize(99);
-            assertThat(text(log, places.getFirst())).startsWith("3 big3 xxx");
+            assertThat(readAll(log)).hasSize(99);
+            assertThat(text(log, addresses.getFirst())).startsWith("3 big3 xxx");
         }
     }
 
@@ -136,7 +136,7 @@ class SegmentLogTest {
             assertThat(files.content(sealed).length).isGreaterThanOrEqualTo(2048);
             background.forEach(Runnable::run);
             assertThat(files.syncs()).isGreaterThan(syncs);
-            assertThat(all(log)).hasSize(revision - 2);
+            assertThat(readAll(log)).hasSize(revision - 2);
         }
     }
 
@@ -145,7 +145,7 @@ class SegmentLogTest {
         Queue<Runnable> background = new ArrayDeque<>();
         SegmentLog.Options options = new SegmentLog.Options(files, STORE, SegmentLog.SEGMENT_BYTES, 7, background::add);
         try (SegmentLog log = SegmentLog.open(options)) {
-            String half = "x".repeat(LogSync.UNSYNCED_BYTES / 2);
+            String half = "x".repeat(LogSyncer.UNSYNCED_BYTES / 2);
             append(log, 2, "k", half);
             assertThat(background).isEmpty();
             for (int revision = 3; revision < 10; revision++) {
@@ -161,15 +161,15 @@ class SegmentLogTest {
 
     @Test
     void close_syncs_when_the_background_executor_is_shut_down() throws IOException {
-        Executor ended = task -> {
+        Executor shutDown = task -> {
             throw new RejectedExecutionException();
         };
-        SegmentLog.Options options = new SegmentLog.Options(files, STORE, SegmentLog.SEGMENT_BYTES, 7, ended);
+        SegmentLog.Options options = new SegmentLog.Options(files, STORE, SegmentLog.SEGMENT_BYTES, 7, shutDown);
         try (SegmentLog log = SegmentLog.open(options)) {
-            append(log, 2, "k", "x".repeat(LogSync.UNSYNCED_BYTES));
+            append(log, 2, "k", "x".repeat(LogSyncer.UNSYNCED_BYTES));
         }
         try (SegmentLog log = SegmentLog.open(options)) {
-            assertThat(all(log)).hasSize(1);
+            assertThat(readAll(log)).hasSize(1);
         }
     }
 
@@ -201,7 +201,7 @@ class SegmentLogTest {
                     .hasMessageContaining("LOCK is locked");
         }
         try (SegmentLog log = SegmentLog.open(options)) {
-            assertThat(all(log)).containsExactly("2 a 1");
+            assertThat(readAll(log)).containsExactly("2 a 1");
         }
     }
 
@@ -256,14 +256,14 @@ class SegmentLogTest {
                 .isInstanceOf(StoreFailedException.class)
                 .hasMessageContaining("No space left");
         files.setFreeBytes(Long.MAX_VALUE);
-        assertStopped(log);
+        assertFailed(log);
         log.close();
         try (SegmentLog again = open()) {
-            assertThat(all(again)).containsExactly("2 a 1");
+            assertThat(readAll(again)).containsExactly("2 a 1");
             append(again, 3, "b", "2");
         }
         try (SegmentLog again = open()) {
-            assertThat(all(again)).containsExactly("2 a 1", "3 b 2");
+            assertThat(readAll(again)).containsExactly("2 a 1", "3 b 2");
         }
     }
 
@@ -273,7 +273,7 @@ class SegmentLogTest {
         append(log, 2, "a", "1");
         files.failSyncs(1);
         assertThatThrownBy(log::sync).isInstanceOf(StoreFailedException.class).hasMessageContaining("Input/output");
-        assertStopped(log);
+        assertFailed(log);
         log.close();
     }
 
@@ -287,7 +287,7 @@ class SegmentLogTest {
         }
         files.failSyncs(1);
         background.forEach(Runnable::run);
-        assertStopped(log);
+        assertFailed(log);
         log.close();
     }
 
@@ -297,10 +297,10 @@ class SegmentLogTest {
         append(log, 2, "a", "1");
         for (int revision = 3; revision < 40; revision++) {
             files.setFreeBytes(7);
-            files.freeWhenAsked(2, 3000);
+            files.allowReclaim(2, 3000);
             append(log, revision, "key", "value ".repeat(20) + revision);
         }
-        files.freeWhenAsked(0, 0);
+        files.allowReclaim(0, 0);
         files.setFreeBytes(0);
         assertThatThrownBy(() -> append(log, 40, "key", "v".repeat(100))).isInstanceOf(StoreFailedException.class);
         log.close();
@@ -313,7 +313,7 @@ class SegmentLogTest {
         }
     }
 
-    private static void assertStopped(SegmentLog log) {
+    private static void assertFailed(SegmentLog log) {
         assertThatThrownBy(log::begin).isInstanceOf(StoreFailedException.class);
         assertThatThrownBy(log::snapshot).isInstanceOf(StoreFailedException.class);
         assertThatThrownBy(log::sync).isInstanceOf(StoreFailedException.class);

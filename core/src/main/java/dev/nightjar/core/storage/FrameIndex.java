@@ -11,7 +11,7 @@ import java.util.Arrays;
  * A sparse index from revisions to frame offsets in one segment, with an entry about every {@link #STRIDE_BYTES}.
  * Supports one writer and concurrent readers.
  */
-public final class FrameTable {
+public final class FrameIndex {
 
     /** Short enough to scan in microseconds; long enough to keep the index at 0.1% of the segment. */
     static final int STRIDE_BYTES = 16 << 10;
@@ -29,15 +29,15 @@ public final class FrameTable {
         if (offset < nextOffset) {
             return;
         }
-        int at = count;
+        int pos = count;
         long[] target = entries;
-        if (2 * at == target.length) {
+        if (2 * pos == target.length) {
             target = Arrays.copyOf(target, 2 * target.length);
             entries = target;
         }
-        target[2 * at] = revisionBefore;
-        target[2 * at + 1] = offset;
-        count = at + 1;
+        target[2 * pos] = revisionBefore;
+        target[2 * pos + 1] = offset;
+        count = pos + 1;
         nextOffset = offset + STRIDE_BYTES;
     }
 
@@ -46,26 +46,26 @@ public final class FrameTable {
     }
 
     void encode(ByteBuffer target) {
-        int noted = count;
-        target.putInt(noted);
-        target.asLongBuffer().put(entries, 0, 2 * noted);
-        target.position(target.position() + 2 * noted * Long.BYTES);
+        int entryCount = count;
+        target.putInt(entryCount);
+        target.asLongBuffer().put(entries, 0, 2 * entryCount);
+        target.position(target.position() + 2 * entryCount * Long.BYTES);
     }
 
     /** Reverses {@link #encode}. Malformed input causes a runtime exception. */
-    static FrameTable decode(ByteBuffer source) {
-        FrameTable table = new FrameTable();
-        int noted = source.getInt();
-        int bytes = Math.multiplyExact(noted, 2 * Long.BYTES);
-        long[] read = new long[2 * Math.max(noted, INITIAL_ENTRIES)];
+    static FrameIndex decode(ByteBuffer source) {
+        FrameIndex table = new FrameIndex();
+        int entryCount = source.getInt();
+        int bytes = Math.multiplyExact(entryCount, 2 * Long.BYTES);
+        long[] read = new long[2 * Math.max(entryCount, INITIAL_ENTRIES)];
         source.slice(source.position(), bytes)
                 .order(source.order())
                 .asLongBuffer()
-                .get(read, 0, 2 * noted);
+                .get(read, 0, 2 * entryCount);
         source.position(source.position() + bytes);
         table.entries = read;
-        table.count = noted;
-        table.nextOffset = noted == 0 ? 0 : read[2 * noted - 1] + STRIDE_BYTES;
+        table.count = entryCount;
+        table.nextOffset = entryCount == 0 ? 0 : read[2 * entryCount - 1] + STRIDE_BYTES;
         return table;
     }
 

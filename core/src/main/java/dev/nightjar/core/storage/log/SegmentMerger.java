@@ -7,7 +7,7 @@ package dev.nightjar.core.storage.log;
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.FrameFormat;
 import dev.nightjar.core.storage.FrameInfo;
-import dev.nightjar.core.storage.Place;
+import dev.nightjar.core.storage.RecordAddress;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.RecordType;
 import dev.nightjar.core.storage.StoredRecord;
@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  * changes. A tombstone is dropped only if the index snapshot and all earlier segments are clean up to its revision.
  * When too many tombstones are blocked, a <i>sweep</i> rewrites every segment that is not clean, oldest first.
  */
-final class Packing {
+final class SegmentMerger {
 
     /** Source bytes per step, which take a few milliseconds. */
     static final int COPY_STEP_BYTES = 1 << 20;
@@ -54,7 +54,7 @@ final class Packing {
 
     private static final int MIN_GAIN_BYTES = 1024;
     /** Defragmentation merges segments that are at least this fraction (1/n) garbage. */
-    private static final int THOROUGH_DIVISOR = 16;
+    private static final int DEFRAGMENT_DIVISOR = 16;
 
     private static final int FRAME_BYTES = 256 << 10;
     /** Limits unsynced output, because flushing a whole file at once would stall other fsyncs. */
@@ -77,16 +77,16 @@ final class Packing {
     }
 
     private final long segmentBytes;
-    private final LogSync syncs;
-    private final AtomicLong logResetPlace;
+    private final LogSyncer syncs;
+    private final AtomicLong logLiveRowsAddress;
     private final Installer installer;
     private final SegmentSet segments;
-    private final Images images;
+    private final IndexSnapshotManager indexSnapshots;
     /** The clean revision that the current sweep establishes. */
     private long sweepRevision = NO_SWEEP;
 
     private State state = State.IDLE;
-    private List<Segment> run = List.of();
+    private List<Segment> sources = List.of();
     private @Nullable Segment target;
 
     // COPYING: the next source frame, and the output frame being built.
@@ -95,61 +95,61 @@ final class Packing {
     private final Frame frame = new Frame();
     private FrameInfo info = FrameInfo.FRESH;
     private FrameInfo written = FrameInfo.FRESH;
-    private boolean rowsAreVoid;
-    private long resetPlace;
-    private long newResetPlace;
-    private long forgottenRevision;
-    private boolean thorough;
+    private boolean rowsAreObsolete;
+    private long liveRowsAddress;
+    private long newLiveRowsAddress;
+    private long indexCompactedRevision;
+    private boolean defragmenting;
     private long cleanBefore;
 
     // MOVING: pairs of (old address, new address) for all copied changes.
     private long[] moves = new long[2];
     private int moveCount;
-    private int moved;
+    private int movedCount;
 
-    Packing(
+    SegmentMerger(
             long segmentBytes,
             SegmentSet segments,
-            Images images,
-            LogSync syncs,
-            AtomicLong logResetPlace,
+            IndexSnapshotManager indexSnapshots,
+            LogSyncer syncs,
+            AtomicLong logLiveRowsAddress,
             Installer installer) {
         this.segmentBytes = segmentBytes;
         this.segments = segments;
-        this.images = images;
+        this.indexSnapshots = indexSnapshots;
         this.syncs = syncs;
-        this.logResetPlace = logResetPlace;
+        this.logLiveRowsAddress = logLiveRowsAddress;
         this.installer = installer;
     }
 
     /** Runs one bounded step and returns whether there is more work. */
-    boolean step(RecordStore.Owner owner) throws IOException {
+    boolean step(RecordStore.Owner index) throws IOException {
         try {
             return switch (state) {
-                case IDLE -> begin(owner);
-                case COPYING -> copy(owner);
-                case MOVING -> move(owner);
+                case IDLE -> begin(index);
+                case COPYING -> copy(index);
+                case MOVING -> move(index);
             };
         } catch (IOException | UncheckedIOException e) {
-            abandon();
+            abort();
             throw e;
         }
     }
 
-    boolean isUnderWay() {
+    boolean isRunning() {
         return state != State.IDLE;
     }
 
     /** Completes a merge whose output is published, or aborts one that is still copying. */
-    void settle(RecordStore.Owner owner) throws IOException {
+    void finishOrAbort(RecordStore.Owner index) throws IOException {
         while (state == State.MOVING) {
-            step(owner);
+            step(index);
         }
-        abandon();
+        abort();
     }
 
     /** Deletes unpublished output and returns to IDLE. */
-    void abandon() throws IOException {
+    void abort() throws IOException {
         Segment unfinished = state == State.COPYING ? target : null;
         reset();
         if (unfinished != null) {
@@ -159,60 +159,60 @@ final class Packing {
 
     private void reset() {
         state = State.IDLE;
-        run = List.of();
+        sources = List.of();
         target = null;
         moveCount = 0;
-        moved = 0;
+        movedCount = 0;
     }
 
     // ---- IDLE
 
-    private boolean begin(RecordStore.Owner owner) throws IOException {
+    private boolean begin(RecordStore.Owner index) throws IOException {
         SegmentTable table = segments.table();
-        resetPlace = logResetPlace.get();
-        newResetPlace = 0;
-        forgottenRevision = owner.forgottenRevision();
-        thorough = owner.isThorough();
-        run = choose(table);
-        if (run.isEmpty()) {
+        liveRowsAddress = logLiveRowsAddress.get();
+        newLiveRowsAddress = 0;
+        indexCompactedRevision = index.forgottenRevision();
+        defragmenting = index.isThorough();
+        sources = chooseSources(table);
+        if (sources.isEmpty()) {
             return false;
         }
-        SegmentHeader first = run.getFirst().header();
+        SegmentHeader first = sources.getFirst().header();
         // Rows before the last rewrite are obsolete. It may start after this run or within it.
-        rowsAreVoid = resetSequence(table) >= first.firstSequence();
-        if (rowsAreVoid) {
+        rowsAreObsolete = liveRowsSequence(table) >= first.firstSequence();
+        if (rowsAreObsolete) {
             syncs.sync(); // their replacements must be durable before they are dropped
         }
-        cleanBefore = Math.min(forgottenRevision, images.cleanRevision());
-        for (int i = 0; table.get(i) != run.getFirst(); i++) {
+        cleanBefore = Math.min(indexCompactedRevision, indexSnapshots.cleanRevision());
+        for (int i = 0; table.get(i) != sources.getFirst(); i++) {
             cleanBefore = Math.min(cleanBefore, table.get(i).cleanRevision());
         }
-        target = segments.createPacked(
-                SegmentHeader.packed(first, run.getLast().header(), segments.takeFileId(), forgottenRevision));
+        target = segments.createMerged(SegmentHeader.merged(
+                first, sources.getLast().header(), segments.allocateFileId(), indexCompactedRevision));
         source = 0;
         offset = SegmentHeader.BYTES;
         info = first.before();
         written = info;
-        frame.reset(target.endPlace());
+        frame.reset(target.endAddress());
         state = State.COPYING;
         return true;
     }
 
     /** Returns the first sequence of the segment where the last rewrite of the rows starts, or 0. */
-    private int resetSequence(SegmentTable table) {
-        Segment holder = table.find(Place.fileId(resetPlace));
-        return holder == null ? 0 : holder.header().firstSequence();
+    private int liveRowsSequence(SegmentTable table) {
+        Segment containing = table.find(RecordAddress.fileId(liveRowsAddress));
+        return containing == null ? 0 : containing.header().firstSequence();
     }
 
     /** Returns the first run of adjacent sealed segments that is worth merging, or an empty list. */
-    private List<Segment> choose(SegmentTable table) {
-        int resetSequence = resetSequence(table);
-        long cleanBefore = Math.min(forgottenRevision, images.cleanRevision());
+    private List<Segment> chooseSources(SegmentTable table) {
+        int liveRowsSequence = liveRowsSequence(table);
+        long cleanBefore = Math.min(indexCompactedRevision, indexSnapshots.cleanRevision());
         long bytes = 0;
-        long waitingTombstones = 0;
+        long blockedTombstoneBytes = 0;
         for (int from = 0; from < table.count() - 1; from++) {
             Segment segment = table.get(from);
-            List<Segment> sparse = sparseRun(table, from, resetSequence, cleanBefore);
+            List<Segment> sparse = sparseRun(table, from, liveRowsSequence, cleanBefore);
             if (!sparse.isEmpty()) {
                 return sparse;
             }
@@ -222,33 +222,33 @@ final class Packing {
             }
             cleanBefore = Math.min(cleanBefore, segment.cleanRevision());
             bytes += segment.end();
-            waitingTombstones += segment.usage().releasedTombstones();
+            blockedTombstoneBytes += segment.usage().releasedTombstones();
         }
-        long patience = thorough ? MIN_GAIN_BYTES : Math.max(segmentBytes, bytes / SWEEP_DIVISOR);
-        return sweep(table, waitingTombstones > patience);
+        long sweepThresholdBytes = defragmenting ? MIN_GAIN_BYTES : Math.max(segmentBytes, bytes / SWEEP_DIVISOR);
+        return sweep(table, blockedTombstoneBytes > sweepThresholdBytes);
     }
 
     /**
      * Returns the segments starting at {@code from} that are half garbage (less when defragmenting), or an empty list
      * if the gain is too small.
      */
-    private List<Segment> sparseRun(SegmentTable table, int from, int resetSequence, long cleanBefore) {
+    private List<Segment> sparseRun(SegmentTable table, int from, int liveRowsSequence, long cleanBefore) {
         List<Segment> sparse = new ArrayList<>();
-        long needed = 0;
+        long liveBytes = 0;
         long gain = 0;
         for (int i = from; i < table.count() - 1 && table.get(i).isSealed(); i++) {
             Segment segment = table.get(i);
             long size = segment.end() - SegmentHeader.BYTES;
-            long kept = segment.neededBytes(segment.header().firstSequence() < resetSequence, cleanBefore);
-            if (kept > (thorough ? size - size / THOROUGH_DIVISOR : size / 2)
-                    || (!sparse.isEmpty() && needed + kept > segmentBytes)) {
+            long segmentLiveBytes = segment.liveBytes(segment.header().firstSequence() < liveRowsSequence, cleanBefore);
+            if (segmentLiveBytes > (defragmenting ? size - size / DEFRAGMENT_DIVISOR : size / 2)
+                    || (!sparse.isEmpty() && liveBytes + segmentLiveBytes > segmentBytes)) {
                 break;
             }
             sparse.add(segment);
-            needed += kept;
-            gain += size - kept;
+            liveBytes += segmentLiveBytes;
+            gain += size - segmentLiveBytes;
         }
-        return gain >= (thorough ? MIN_GAIN_BYTES : Math.max(MIN_GAIN_BYTES, segmentBytes / GAIN_DIVISOR))
+        return gain >= (defragmenting ? MIN_GAIN_BYTES : Math.max(MIN_GAIN_BYTES, segmentBytes / GAIN_DIVISOR))
                 ? sparse
                 : List.of();
     }
@@ -269,8 +269,8 @@ final class Packing {
 
     /** Returns the next segment to sweep, or an empty list. */
     private List<Segment> sweep(SegmentTable table, boolean due) {
-        if (sweepRevision == NO_SWEEP && due && images.cleanRevision() >= forgottenRevision) {
-            sweepRevision = forgottenRevision;
+        if (sweepRevision == NO_SWEEP && due && indexSnapshots.cleanRevision() >= indexCompactedRevision) {
+            sweepRevision = indexCompactedRevision;
         }
         for (int i = 0;
                 sweepRevision != NO_SWEEP
@@ -287,12 +287,12 @@ final class Packing {
 
     // ---- COPYING
 
-    private boolean copy(RecordStore.Owner owner) throws IOException {
-        Segment packed = target();
-        for (long seen = 0; seen < COPY_STEP_BYTES; ) {
-            if (offset == run.get(source).end()) {
-                if (source == run.size() - 1) {
-                    complete(packed);
+    private boolean copy(RecordStore.Owner index) throws IOException {
+        Segment merged = target();
+        for (long bytesRead = 0; bytesRead < COPY_STEP_BYTES; ) {
+            if (offset == sources.get(source).end()) {
+                if (source == sources.size() - 1) {
+                    complete(merged);
                     return true;
                 }
                 source++;
@@ -300,38 +300,38 @@ final class Packing {
                 continue;
             }
             long from = offset;
-            copyFrame(owner);
-            seen += offset - from;
+            copyFrame(index);
+            bytesRead += offset - from;
             if (frame.length() >= FRAME_BYTES) {
-                flush(packed);
+                flush(merged);
             }
         }
         return true;
     }
 
-    private void copyFrame(RecordStore.Owner owner) {
-        Segment segment = run.get(source);
+    private void copyFrame(RecordStore.Owner index) {
+        Segment segment = sources.get(source);
         FrameFormat.Header header = segment.verifyFrame(offset);
         long end = offset + header.totalBytes();
         info = header.info();
-        for (long at = offset + FrameFormat.HEADER_BYTES; at < end; ) {
-            StoredRecord record = new StoredRecord(segment.memory(), at);
-            long place = Place.of(segment.header().fileId(), at);
-            at += record.totalBytes();
+        for (long pos = offset + FrameFormat.HEADER_BYTES; pos < end; ) {
+            StoredRecord record = new StoredRecord(segment.memory(), pos);
+            long address = RecordAddress.of(segment.header().fileId(), pos);
+            pos += record.totalBytes();
             if (record.type().isChange()) {
-                if (owner.isReachable(place, record)) {
-                    remember(place, frame.nextPlace());
+                if (index.isReachable(address, record)) {
+                    recordMove(address, frame.nextPlace());
                     frame.copy(record);
                 } else if (record.type() == RecordType.TOMBSTONE && record.revision() > cleanBefore) {
-                    target().usage().released(record);
+                    target().usage().release(record);
                     frame.copy(record);
                 }
             } else {
-                if (place == resetPlace) {
-                    rowsAreVoid = false;
-                    newResetPlace = frame.nextPlace();
+                if (address == liveRowsAddress) {
+                    rowsAreObsolete = false;
+                    newLiveRowsAddress = frame.nextPlace();
                 }
-                if (!rowsAreVoid) {
+                if (!rowsAreObsolete) {
                     frame.copy(record);
                 }
             }
@@ -341,47 +341,47 @@ final class Packing {
         offset = end;
     }
 
-    private void remember(long oldPlace, long newPlace) {
+    private void recordMove(long oldAddress, long newAddress) {
         if (2 * moveCount == moves.length) {
             moves = Arrays.copyOf(moves, 2 * moves.length);
         }
-        moves[2 * moveCount] = oldPlace;
-        moves[2 * moveCount + 1] = newPlace;
+        moves[2 * moveCount] = oldAddress;
+        moves[2 * moveCount + 1] = newAddress;
         moveCount++;
     }
 
-    private void flush(Segment packed) throws IOException {
-        packed.append(frame.seal(info, 0, packed.header().storeId()), info, frame.rowBytes());
-        packed.syncBeyond(UNSYNCED_BYTES);
+    private void flush(Segment merged) throws IOException {
+        merged.append(frame.seal(info, 0, merged.header().storeId()), info, frame.rowBytes());
+        merged.syncIfOver(UNSYNCED_BYTES);
         written = info;
-        frame.reset(packed.endPlace());
+        frame.reset(merged.endAddress());
     }
 
-    private void complete(Segment packed) throws IOException {
+    private void complete(Segment merged) throws IOException {
         if (frame.count() > 0 || !written.equals(info)) {
-            flush(packed);
+            flush(merged);
         }
-        installer.install(packed, run);
-        if (newResetPlace != 0) {
-            logResetPlace.compareAndSet(resetPlace, newResetPlace);
+        installer.install(merged, sources);
+        if (newLiveRowsAddress != 0) {
+            logLiveRowsAddress.compareAndSet(liveRowsAddress, newLiveRowsAddress);
         }
         state = State.MOVING;
     }
 
     // ---- MOVING
 
-    private boolean move(RecordStore.Owner owner) throws IOException {
-        Segment packed = target();
-        int stop = Math.min(moveCount, moved + MOVE_STEP_RECORDS);
-        for (; moved < stop; moved++) {
-            long newPlace = moves[2 * moved + 1];
-            StoredRecord record = packed.read(Place.offset(newPlace));
-            if (!owner.moved(moves[2 * moved], newPlace, record)) {
-                packed.usage().released(record);
+    private boolean move(RecordStore.Owner index) throws IOException {
+        Segment merged = target();
+        int stop = Math.min(moveCount, movedCount + MOVE_STEP_RECORDS);
+        for (; movedCount < stop; movedCount++) {
+            long newAddress = moves[2 * movedCount + 1];
+            StoredRecord record = merged.read(RecordAddress.offset(newAddress));
+            if (!index.moved(moves[2 * movedCount], newAddress, record)) {
+                merged.usage().release(record);
             }
         }
-        if (moved == moveCount) {
-            List<Segment> retired = run;
+        if (movedCount == moveCount) {
+            List<Segment> retired = sources;
             reset();
             segments.retire(retired);
         }

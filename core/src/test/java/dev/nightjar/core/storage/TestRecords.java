@@ -12,22 +12,22 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Helpers that write and read a log with string keys and values. */
-public final class LogSteps {
+public final class TestRecords {
 
-    private LogSteps() {}
+    private TestRecords() {}
 
     public static FrameInfo info(long applied, long revision) {
         return new FrameInfo(applied, 1, revision, -1);
     }
 
     public static long put(Frame frame, long revision, String key, String value) {
-        long place = frame.nextPlace();
+        long address = frame.nextPlace();
         RecordFields fields = new RecordFields();
         fields.revision = revision;
         fields.createRevision = revision;
         fields.version = 1;
         frame.put(fields, key.getBytes(UTF_8), ByteBuffer.wrap(value.getBytes(UTF_8)));
-        return place;
+        return address;
     }
 
     /** Appends a frame with one put, using the revision as the applied index. */
@@ -37,7 +37,7 @@ public final class LogSteps {
         log.append(frame, info(revision, revision));
     }
 
-    public static List<String> all(RecordStore log) {
+    public static List<String> readAll(RecordStore log) {
         List<String> found = new ArrayList<>();
         try (RecordStore.Snapshot snapshot = log.snapshot()) {
             snapshot.scan(0, Long.MAX_VALUE - 1, record -> found.add(text(record)));
@@ -45,9 +45,9 @@ public final class LogSteps {
         return found;
     }
 
-    public static String text(RecordStore log, long place) {
+    public static String text(RecordStore log, long address) {
         try (RecordStore.Snapshot snapshot = log.snapshot()) {
-            StoredRecord record = snapshot.read(place);
+            StoredRecord record = snapshot.read(address);
             return record == null ? "gone" : text(record);
         }
     }

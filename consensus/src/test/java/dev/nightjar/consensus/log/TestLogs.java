@@ -16,14 +16,14 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Helpers for tests of the Raft log. */
-final class Logs {
+final class TestLogs {
     /** Small enough for a few groups to fill a segment. */
     static final int SEGMENT_BYTES = 4096;
 
     /** The log directory on a {@link HostileFiles}, which ignores it. */
     static final Path DIRECTORY = Path.of("hostile");
 
-    private Logs() {}
+    private TestLogs() {}
 
     static LogOptions options() {
         return new LogOptions(SEGMENT_BYTES, true, System::nanoTime, LogObserver.NONE, Runnable::run);
@@ -55,7 +55,7 @@ final class Logs {
     }
 
     /** Asserts that the log holds exactly the entries {@code first} to {@code last}, as created by {@link #group}. */
-    static void assertHolds(SegmentedLog log, long first, long last) throws IOException {
+    static void assertContains(SegmentedLog log, long first, long last) throws IOException {
         assertThat(log.firstIndex()).isEqualTo(first);
         assertThat(log.lastIndex()).isEqualTo(last);
         for (long index = first; index <= last; index++) {

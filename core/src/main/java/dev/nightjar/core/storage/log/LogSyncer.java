@@ -5,8 +5,8 @@
 package dev.nightjar.core.storage.log;
 
 import dev.nightjar.core.storage.FrameInfo;
-import dev.nightjar.core.storage.ImageFormat.ImageEnd;
-import dev.nightjar.core.storage.Place;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotFooter;
+import dev.nightjar.core.storage.RecordAddress;
 import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.core.storage.segment.Segment;
 import dev.nightjar.core.storage.segment.SegmentSet;
@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The first I/O failure fails the log permanently, because the state on disk is then unknown.
  */
-final class LogSync {
+final class LogSyncer {
 
     /**
      * A background fsync starts after this many bytes. Flushing tens of megabytes at once would stall the Raft log's
@@ -43,14 +43,14 @@ final class LogSync {
     private volatile long position;
 
     /** Whether another log has replaced this one. Guarded by {@link #lock}. */
-    private boolean ended;
+    private boolean replaced;
 
     /** Bytes appended since the last background fsync was requested. Confined to the apply thread. */
     private long unsyncedBytes;
 
-    private final AtomicBoolean asked = new AtomicBoolean();
+    private final AtomicBoolean syncRequested = new AtomicBoolean();
 
-    LogSync(SegmentSet segments, Supplier<Tail> tail, Executor background) {
+    LogSyncer(SegmentSet segments, Supplier<Tail> tail, Executor background) {
         this.segments = segments;
         this.tail = tail;
         this.background = background;
@@ -62,14 +62,14 @@ final class LogSync {
     }
 
     /** Syncs the recovered segments, which after a process crash may exist only in the page cache. */
-    void secure() throws IOException {
+    void syncRecovered() throws IOException {
         SegmentTable table = segments.table();
         for (int i = 0; i < table.count() - 1; i++) {
             table.get(i).seal();
         }
         Segment active = table.last();
         active.sync(active.end());
-        segments.syncNames();
+        segments.syncDirectory();
         position = active.endPosition();
     }
 
@@ -77,97 +77,97 @@ final class LogSync {
     long sync() throws IOException {
         lock.lock();
         try {
-            requireRunning();
-            return upTo(tail.get());
+            checkNotFailed();
+            return syncUpTo(tail.get());
         } catch (IOException e) {
-            throw failed("sync", e);
+            throw fail("sync", e);
         } finally {
             lock.unlock();
         }
     }
 
     /** Syncs everything and returns the footer for an index snapshot. */
-    ImageEnd syncForImage() throws IOException {
+    SnapshotFooter syncForIndexSnapshot() throws IOException {
         lock.lock();
         try {
             sync();
-            return new ImageEnd(position, tail.get().info());
+            return new SnapshotFooter(position, tail.get().info());
         } finally {
             lock.unlock();
         }
     }
 
     /** Syncs up to {@code end} without checking for an earlier failure. The caller holds the lock. */
-    long upTo(Tail end) throws IOException {
-        if (ended) {
+    long syncUpTo(Tail end) throws IOException {
+        if (replaced) {
             return end.info().appliedIndex();
         }
         SegmentTable table = segments.table();
-        int first = table.indexOfSequence(Place.sequence(position));
+        int first = table.indexOfSequence(RecordAddress.sequence(position));
         for (int i = first; i < table.count() && table.get(i) != end.segment(); i++) {
             table.get(i).seal();
         }
         end.segment().sync(end.end());
-        segments.syncChangedNames();
+        segments.syncDirectoryIfDirty();
         position = end.position();
         return end.info().appliedIndex();
     }
 
     /** Turns later syncs into no-ops, after another log has replaced this one. The caller holds the lock. */
     void end() {
-        ended = true;
+        replaced = true;
     }
 
     /** Called by the apply thread after each append. */
-    void appended(int bytes) {
+    void onAppend(int bytes) {
         unsyncedBytes += bytes;
         if (unsyncedBytes >= UNSYNCED_BYTES) {
-            syncSoon();
+            requestSync();
         }
     }
 
     /** Requests a background fsync. Called by the apply thread. */
-    void syncSoon() {
+    void requestSync() {
         unsyncedBytes = 0;
-        if (asked.compareAndSet(false, true)) {
+        if (syncRequested.compareAndSet(false, true)) {
             try {
                 background.execute(this::syncInBackground);
             } catch (RejectedExecutionException e) {
                 // The store is closing, and will sync then.
-                asked.set(false);
+                syncRequested.set(false);
             }
         }
     }
 
     private void syncInBackground() {
-        asked.set(false);
-        if (hasStopped()) {
+        syncRequested.set(false);
+        if (hasFailed()) {
             return;
         }
         try {
             var _ = sync();
         } catch (IOException | StoreFailedException e) {
-            stop(e);
+            markFailed(e);
         }
     }
 
-    boolean hasStopped() {
+    boolean hasFailed() {
         return failure.get() != null;
     }
 
     /** Fails the log permanently. Only the first cause is kept. */
-    void stop(Throwable reason) {
+    void markFailed(Throwable reason) {
         failure.compareAndSet(null, reason);
     }
 
     /** Fails the log and returns the exception to throw. */
-    StoreFailedException failed(String what, IOException reason) {
-        stop(reason);
-        return new StoreFailedException(what + " failed, stopping the store: " + reason.getMessage(), reason);
+    StoreFailedException fail(String operation, IOException reason) {
+        markFailed(reason);
+        return new StoreFailedException(operation + " failed, stopping the store: " + reason.getMessage(), reason);
     }
 
     /** @throws StoreFailedException if the log has failed or is closed */
-    void requireRunning() {
+    void checkNotFailed() {
         Throwable reason = failure.get();
         if (reason != null) {
             throw new StoreFailedException("the store has stopped: " + reason.getMessage(), reason);
@@ -187,15 +187,15 @@ final class LogSync {
         /** Returns the end of a segment. Must not run concurrently with an append. */
         static Tail of(Segment segment, FrameInfo info) {
             return new Tail(
-                    segment, segment.end(), info, segment.usage().account().rowBytes());
+                    segment, segment.end(), info, segment.usage().counters().rowBytes());
         }
 
-        long place() {
-            return Place.of(segment.header().fileId(), end);
+        long address() {
+            return RecordAddress.of(segment.header().fileId(), end);
         }
 
         long position() {
-            return Place.position(segment.header().lastSequence(), end);
+            return RecordAddress.position(segment.header().lastSequence(), end);
         }
     }
 }

@@ -19,10 +19,10 @@ import java.util.zip.CRC32C;
  *           8  kind (4)            12  chunk number, from 0 (4)   16  payload
  * </pre>
  *
- * <p>The first chunk is the {@link ImageHead} and the last is the {@link ImageEnd}. The MVCC index defines the chunks
- * between them.
+ * <p>The first chunk is the {@link SnapshotHeader} and the last is the {@link SnapshotFooter}. The MVCC index defines
+ * the chunks between them.
  */
-public final class ImageFormat {
+public final class IndexSnapshotFormat {
 
     static final long MAGIC = 0x1a0a0d5844494a4eL; // NJIDX, CR, LF, SUB
     static final int VERSION = 7;
@@ -30,16 +30,16 @@ public final class ImageFormat {
     static final int CHUNK_HEADER_BYTES = 16;
 
     /** Negative chunk kinds are reserved for the log. */
-    static final int HEAD = -1;
+    static final int HEADER_KIND = -1;
 
-    static final int END = -2;
+    static final int FOOTER_KIND = -2;
 
     static final int LENGTH = 0;
     static final int CRC = 4;
     static final int KIND = 8;
     static final int NUMBER = 12;
 
-    private ImageFormat() {}
+    private IndexSnapshotFormat() {}
 
     static ByteBuffer allocate(int bytes) {
         return ByteBuffer.allocateDirect(bytes).order(ByteOrder.LITTLE_ENDIAN);
@@ -65,38 +65,38 @@ public final class ImageFormat {
      * @param checksum of the log's bytes just before the position; distinguishes diverged copies with the same store ID
      * @param position the snapshot covers the log up to here, and may cover some of what follows
      * @param revision the newest main revision before the position
-     * @param forgottenRevision the snapshot holds no change that was superseded at or below this revision
-     * @param resetPlace start address of the last complete rewrite of the rows, or 0
-     * @param accounts usage of the segments up to the position, by file ID
+     * @param indexCompactedRevision the snapshot holds no change that was superseded at or below this revision
+     * @param liveRowsAddress start address of the last complete rewrite of the rows, or 0
+     * @param usage usage of the segments up to the position, by file ID
      * @param sealed the sealed segments among them, by file ID
      */
-    public record ImageHead(
+    public record SnapshotHeader(
             long storeId,
             int checksum,
             long position,
             long revision,
-            long forgottenRevision,
-            long resetPlace,
-            Map<Integer, Account> accounts,
+            long indexCompactedRevision,
+            long liveRowsAddress,
+            Map<Integer, Usage> usage,
             Map<Integer, SealedSegment> sealed) {
 
         private static final int FIXED_BYTES = 52;
-        private static final int ACCOUNT_BYTES = 28;
+        private static final int USAGE_BYTES = 28;
 
         /** The usage counters of a segment that cannot be derived from its frame headers. */
-        public record Account(long rowBytes, long releasedPuts, long releasedTombstones) {}
+        public record Usage(long rowBytes, long releasedPuts, long releasedTombstones) {}
 
-        public ImageHead {
-            accounts = Map.copyOf(accounts);
+        public SnapshotHeader {
+            usage = Map.copyOf(usage);
             sealed = Map.copyOf(sealed);
         }
 
         public int sequence() {
-            return Place.sequence(position);
+            return RecordAddress.sequence(position);
         }
 
         public long offset() {
-            return Place.offset(position);
+            return RecordAddress.offset(position);
         }
 
         ByteBuffer encode() {
@@ -104,15 +104,15 @@ public final class ImageFormat {
             for (SealedSegment segment : sealed.values()) {
                 sealedBytes += Integer.BYTES + segment.encodedBytes();
             }
-            ByteBuffer bytes = ImageFormat.allocate(FIXED_BYTES + accounts.size() * ACCOUNT_BYTES + sealedBytes);
+            ByteBuffer bytes = IndexSnapshotFormat.allocate(FIXED_BYTES + usage.size() * USAGE_BYTES + sealedBytes);
             bytes.putLong(storeId)
                     .putInt(checksum)
                     .putLong(position)
                     .putLong(revision)
-                    .putLong(forgottenRevision)
-                    .putLong(resetPlace);
-            bytes.putInt(accounts.size());
-            accounts.forEach((fileId, account) -> bytes.putInt(fileId)
+                    .putLong(indexCompactedRevision)
+                    .putLong(liveRowsAddress);
+            bytes.putInt(usage.size());
+            usage.forEach((fileId, account) -> bytes.putInt(fileId)
                     .putLong(account.rowBytes)
                     .putLong(account.releasedPuts)
                     .putLong(account.releasedTombstones));
@@ -122,24 +122,24 @@ public final class ImageFormat {
         }
 
         /** Reverses {@link #encode}. Malformed input causes a runtime exception. */
-        static ImageHead decode(ByteBuffer bytes) {
+        static SnapshotHeader decode(ByteBuffer bytes) {
             long storeId = bytes.getLong();
             int checksum = bytes.getInt();
             long position = bytes.getLong();
             long revision = bytes.getLong();
-            long forgottenRevision = bytes.getLong();
-            long resetPlace = bytes.getLong();
+            long indexCompactedRevision = bytes.getLong();
+            long liveRowsAddress = bytes.getLong();
             int count = bytes.getInt();
-            Map<Integer, Account> accounts = new HashMap<>();
+            Map<Integer, Usage> usage = new HashMap<>();
             for (int i = 0; i < count; i++) {
-                accounts.put(bytes.getInt(), new Account(bytes.getLong(), bytes.getLong(), bytes.getLong()));
+                usage.put(bytes.getInt(), new Usage(bytes.getLong(), bytes.getLong(), bytes.getLong()));
             }
             Map<Integer, SealedSegment> sealed = new HashMap<>();
             for (int i = bytes.getInt(); i > 0; i--) {
                 sealed.put(bytes.getInt(), SealedSegment.decode(bytes));
             }
-            return new ImageHead(
-                    storeId, checksum, position, revision, forgottenRevision, resetPlace, accounts, sealed);
+            return new SnapshotHeader(
+                    storeId, checksum, position, revision, indexCompactedRevision, liveRowsAddress, usage, sealed);
         }
     }
 
@@ -150,17 +150,17 @@ public final class ImageFormat {
      *     newer
      * @param last the state at that time
      */
-    public record ImageEnd(long syncedPosition, FrameInfo last) {
+    public record SnapshotFooter(long syncedPosition, FrameInfo last) {
 
         static final int BYTES = 5 * Long.BYTES;
 
         ByteBuffer encode() {
-            return last.encode(ImageFormat.allocate(BYTES).putLong(syncedPosition))
+            return last.encode(IndexSnapshotFormat.allocate(BYTES).putLong(syncedPosition))
                     .flip();
         }
 
-        static ImageEnd decode(ByteBuffer bytes) {
-            return new ImageEnd(bytes.getLong(), FrameInfo.decode(bytes));
+        static SnapshotFooter decode(ByteBuffer bytes) {
+            return new SnapshotFooter(bytes.getLong(), FrameInfo.decode(bytes));
         }
     }
 
@@ -171,7 +171,7 @@ public final class ImageFormat {
      * @param recordBytes size of all records
      * @param last the state after the last frame
      */
-    public record SealedSegment(long end, long recordBytes, FrameInfo last, FrameTable frames) {
+    public record SealedSegment(long end, long recordBytes, FrameInfo last, FrameIndex frames) {
 
         private static final int FIXED_BYTES = 7 * Long.BYTES;
 
@@ -190,7 +190,7 @@ public final class ImageFormat {
         static SealedSegment decode(ByteBuffer source) {
             source.getLong(); // RESERVED
             return new SealedSegment(
-                    source.getLong(), source.getLong(), FrameInfo.decode(source), FrameTable.decode(source));
+                    source.getLong(), source.getLong(), FrameInfo.decode(source), FrameIndex.decode(source));
         }
     }
 }

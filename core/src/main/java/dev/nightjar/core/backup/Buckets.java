@@ -10,7 +10,7 @@ import java.lang.foreign.ValueLayout;
 import java.nio.charset.StandardCharsets;
 
 /** The names of etcd's buckets and of well-known keys in them. */
-final class BucketNames {
+final class Buckets {
 
     static final String ALARM = "alarm";
     static final String AUTH = "auth";
@@ -39,7 +39,7 @@ final class BucketNames {
     /** Larger than a role with 100,000 permissions. */
     private static final int MAX_VALUE_BYTES = 64 << 20;
 
-    private BucketNames() {}
+    private Buckets() {}
 
     static byte[] bytes(String name) {
         return name.getBytes(StandardCharsets.UTF_8);

@@ -21,13 +21,13 @@ import org.slf4j.LoggerFactory;
  * Preallocates the next segment by writing zeros in the background, so that appends never wait for allocation and their
  * fsyncs change no metadata. Methods are called by the log thread.
  */
-final class SegmentPreparer implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(SegmentPreparer.class);
+final class SegmentPreallocator implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(SegmentPreallocator.class);
 
     /** Name of the complete, durable file of zeros. */
-    static final String PREPARED = "prepared";
+    static final String PREALLOCATED = "prepared";
 
-    private static final String UNFINISHED = "prepared.tmp";
+    private static final String TEMPORARY = "prepared.tmp";
 
     /** Zeros are synced in steps so that an append's fsync never queues behind much data. */
     private static final int STEP_BYTES = 1 << 20;
@@ -38,14 +38,14 @@ final class SegmentPreparer implements AutoCloseable {
     private @Nullable CompletableFuture<Void> running;
     private volatile boolean stopped;
 
-    SegmentPreparer(FileSystem files, Path directory, Executor helper) {
+    SegmentPreallocator(FileSystem files, Path directory, Executor helper) {
         this.files = files;
         this.directory = directory;
         this.helper = helper;
     }
 
     /** Starts preallocating a file, unless one exists or is in progress. */
-    void prepare(int bytes) {
+    void start(int bytes) {
         if (running == null) {
             running = CompletableFuture.runAsync(() -> write(bytes), helper);
         }
@@ -57,12 +57,12 @@ final class SegmentPreparer implements AutoCloseable {
             return false;
         }
         running = null;
-        return files.exists(directory.resolve(PREPARED));
+        return files.exists(directory.resolve(PREALLOCATED));
     }
 
     private void write(int bytes) {
         try {
-            if (files.exists(directory.resolve(PREPARED))) {
+            if (files.exists(directory.resolve(PREALLOCATED))) {
                 return;
             }
             long usable = files.usableBytes(directory);
@@ -72,27 +72,27 @@ final class SegmentPreparer implements AutoCloseable {
             }
             // An arena frees the memory at once; an idle server may not run a GC for minutes.
             try (Arena memory = Arena.ofConfined();
-                    FileHandle file = files.open(directory.resolve(UNFINISHED), OpenMode.OVERWRITE)) {
+                    FileHandle file = files.open(directory.resolve(TEMPORARY), OpenMode.OVERWRITE)) {
                 ByteBuffer zeros = memory.allocate(STEP_BYTES).asByteBuffer();
-                for (long at = 0; at < bytes && !stopped; at += STEP_BYTES) {
-                    file.writeFully(zeros.clear().limit((int) Math.min(STEP_BYTES, bytes - at)), at);
+                for (long pos = 0; pos < bytes && !stopped; pos += STEP_BYTES) {
+                    file.writeFully(zeros.clear().limit((int) Math.min(STEP_BYTES, bytes - pos)), pos);
                     file.sync();
                 }
             }
             if (!stopped) {
-                files.rename(directory.resolve(UNFINISHED), directory.resolve(PREPARED));
+                files.rename(directory.resolve(TEMPORARY), directory.resolve(PREALLOCATED));
             }
         } catch (IOException e) {
             // The log falls back to growing files, and detects a full disk by itself.
             LOG.warn("failed to preallocate the next log segment: {}", e.toString());
-            removeUnfinished();
+            deleteTemporary();
         }
     }
 
     /** The partial file may occupy the last free space. */
-    private void removeUnfinished() {
+    private void deleteTemporary() {
         try {
-            files.deleteIfExists(directory.resolve(UNFINISHED));
+            files.deleteIfExists(directory.resolve(TEMPORARY));
         } catch (IOException e) {
             LOG.warn("failed to delete an unfinished log segment: {}", e.toString());
         }

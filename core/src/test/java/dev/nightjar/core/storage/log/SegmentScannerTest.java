@@ -4,8 +4,8 @@
  */
 package dev.nightjar.core.storage.log;
 
-import static dev.nightjar.core.storage.LogSteps.all;
-import static dev.nightjar.core.storage.LogSteps.append;
+import static dev.nightjar.core.storage.TestRecords.append;
+import static dev.nightjar.core.storage.TestRecords.readAll;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
@@ -29,15 +29,15 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Parallel segment scans must give the same result as a sequential scan. */
-class SegmentScansTest {
+class SegmentScannerTest {
 
     private static final Path STORE = Path.of("/store");
     private static final Path DATA = STORE.resolve("data-00000001");
     private static final int SEGMENT_BYTES = 1024;
     private static final int RECORDS = 60;
 
-    private final HostileFileSystem one = new HostileFileSystem();
-    private final ManyReaders many = new ManyReaders(one);
+    private final HostileFileSystem sequential = new HostileFileSystem();
+    private final ParallelFileSystem parallel = new ParallelFileSystem(sequential);
 
     private final ExecutorService helpers = Executors.newFixedThreadPool(2);
 
@@ -48,47 +48,48 @@ class SegmentScansTest {
 
     @BeforeEach
     void fill() throws IOException {
-        try (SegmentLog log = open(one)) {
+        try (SegmentLog log = open(sequential)) {
             for (int i = 2; i < 2 + RECORDS; i++) {
                 append(log, i, "key", "value-" + i);
             }
         }
-        assertThat(one.list(DATA)).hasSizeGreaterThan(5);
+        assertThat(sequential.list(DATA)).hasSizeGreaterThan(5);
     }
 
     @Test
     void records_are_recovered_in_log_order() throws IOException {
-        List<String> wanted;
-        try (SegmentLog log = open(one)) {
-            wanted = all(log);
+        List<String> expected;
+        try (SegmentLog log = open(sequential)) {
+            expected = readAll(log);
         }
-        assertThat(wanted).hasSize(RECORDS);
-        try (SegmentLog log = open(many)) {
-            assertThat(all(log)).isEqualTo(wanted);
+        assertThat(expected).hasSize(RECORDS);
+        try (SegmentLog log = open(parallel)) {
+            assertThat(readAll(log)).isEqualTo(expected);
             append(log, 2 + RECORDS, "key", "after");
         }
-        assertThat(many.open).hasValue(0);
+        assertThat(parallel.open).hasValue(0);
     }
 
     @Test
     void first_corruption_is_reported_and_all_files_are_closed() throws IOException {
-        List<String> names = one.list(DATA);
+        List<String> names = sequential.list(DATA);
         for (String name : List.of(names.get(2), names.get(4))) {
-            one.flip(DATA.resolve(name), SegmentHeader.BYTES + FrameFormat.HEADER_BYTES + 3, 1);
+            sequential.flip(DATA.resolve(name), SegmentHeader.BYTES + FrameFormat.HEADER_BYTES + 3, 1);
         }
-        CorruptStoreException alone = catchThrowableOfType(CorruptStoreException.class, () -> open(one));
-        CorruptStoreException together = catchThrowableOfType(CorruptStoreException.class, () -> open(many));
-        assertThat(alone).hasMessageContaining(names.get(2));
-        assertThat(together).hasMessage(alone.getMessage());
-        assertThat(many.open).hasValue(0);
+        CorruptStoreException sequentialFailure =
+                catchThrowableOfType(CorruptStoreException.class, () -> open(sequential));
+        CorruptStoreException parallelFailure = catchThrowableOfType(CorruptStoreException.class, () -> open(parallel));
+        assertThat(sequentialFailure).hasMessageContaining(names.get(2));
+        assertThat(parallelFailure).hasMessage(sequentialFailure.getMessage());
+        assertThat(parallel.open).hasValue(0);
     }
 
     @Test
     void read_error_is_reported_and_all_files_are_closed() throws IOException {
-        many.unreadable = one.list(DATA).get(3);
-        IOException failure = catchThrowableOfType(IOException.class, () -> open(many));
+        parallel.unreadable = sequential.list(DATA).get(3);
+        IOException failure = catchThrowableOfType(IOException.class, () -> open(parallel));
         assertThat(failure).hasMessageContaining("injected read error");
-        assertThat(many.open).hasValue(0);
+        assertThat(parallel.open).hasValue(0);
     }
 
     private SegmentLog open(FileSystem files) throws IOException {
@@ -96,11 +97,11 @@ class SegmentScansTest {
     }
 
     /** Allows parallel scans, counts open files, and can make one file unreadable. */
-    private static final class ManyReaders extends ForwardingFileSystem {
+    private static final class ParallelFileSystem extends ForwardingFileSystem {
         final AtomicInteger open = new AtomicInteger();
         volatile String unreadable = "";
 
-        ManyReaders(FileSystem delegate) {
+        ParallelFileSystem(FileSystem delegate) {
             super(delegate);
         }
 

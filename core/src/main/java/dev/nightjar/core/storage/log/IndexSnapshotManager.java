@@ -6,13 +6,13 @@ package dev.nightjar.core.storage.log;
 
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.storage.CorruptStoreException;
-import dev.nightjar.core.storage.ImageFormat.ImageEnd;
-import dev.nightjar.core.storage.ImageFormat.ImageHead;
-import dev.nightjar.core.storage.ImageFormat.SealedSegment;
 import dev.nightjar.core.storage.ImageReader;
 import dev.nightjar.core.storage.ImageWriter;
-import dev.nightjar.core.storage.Place;
-import dev.nightjar.core.storage.log.LogSync.Tail;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SealedSegment;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotFooter;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotHeader;
+import dev.nightjar.core.storage.RecordAddress;
+import dev.nightjar.core.storage.log.LogSyncer.Tail;
 import dev.nightjar.core.storage.segment.Segment;
 import dev.nightjar.core.storage.segment.SegmentHeader;
 import dev.nightjar.core.storage.segment.SegmentName;
@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The snapshot is only an optimization: if it is missing or corrupt, the whole log is replayed.
  */
-final class Images {
+final class IndexSnapshotManager {
 
     static final String NAME = "index";
 
@@ -41,9 +41,9 @@ final class Images {
      */
     private static final int SEGMENT_DIVISOR = 2;
 
-    private static final int IMAGE_DIVISOR = 8;
+    private static final int SNAPSHOT_DIVISOR = 8;
 
-    private static final Logger LOG = LoggerFactory.getLogger(Images.class);
+    private static final Logger LOG = LoggerFactory.getLogger(IndexSnapshotManager.class);
 
     private final FileSystem files;
     private final Path directory;
@@ -53,7 +53,7 @@ final class Images {
     private volatile long sizeBytes;
     private volatile long cleanRevision = Long.MAX_VALUE;
 
-    Images(FileSystem files, Path directory) {
+    IndexSnapshotManager(FileSystem files, Path directory) {
         this.files = files;
         this.directory = directory;
     }
@@ -73,14 +73,15 @@ final class Images {
     }
 
     /** Returns the snapshot if it belongs to the recovered log; otherwise closes it and returns null. */
-    static @Nullable ImageReader fitting(@Nullable ImageReader image, Recovery.Result recovered) throws IOException {
-        if (image == null) {
+    static @Nullable ImageReader keepIfMatching(@Nullable ImageReader indexSnapshot, Recovery.Result recovered)
+            throws IOException {
+        if (indexSnapshot == null) {
             return null;
         }
-        if (fits(image.head(), new SegmentTable(recovered.segments()))) {
-            return image;
+        if (matches(indexSnapshot.header(), new SegmentTable(recovered.segments()))) {
+            return indexSnapshot;
         }
-        image.close();
+        indexSnapshot.close();
         LOG.warn("the index snapshot belongs to another log; replaying the whole log");
         return null;
     }
@@ -89,26 +90,28 @@ final class Images {
      * Returns whether a snapshot belongs to this log rather than to a diverged copy. Divergence cannot be detected once
      * the segment at the snapshot's position has been merged.
      */
-    static boolean fits(ImageHead head, SegmentTable table) {
-        Segment holder = table.get(table.indexOfSequence(head.sequence()));
-        SegmentHeader header = holder.header();
-        boolean contains = header.firstSequence() <= head.sequence() && head.sequence() <= header.lastSequence();
-        boolean reaches = header.isPacked()
-                || (head.offset() <= holder.end() && head.checksum() == holder.checksumBefore(head.offset()));
-        return header.storeId() == head.storeId() && contains && reaches;
+    static boolean matches(SnapshotHeader snapshotHeader, SegmentTable table) {
+        Segment containing = table.get(table.indexOfSequence(snapshotHeader.sequence()));
+        SegmentHeader header = containing.header();
+        boolean contains = header.firstSequence() <= snapshotHeader.sequence()
+                && snapshotHeader.sequence() <= header.lastSequence();
+        boolean reaches = header.isMerged()
+                || (snapshotHeader.offset() <= containing.end()
+                        && snapshotHeader.checksum() == containing.checksumBefore(snapshotHeader.offset()));
+        return header.storeId() == snapshotHeader.storeId() && contains && reaches;
     }
 
-    void opened(ImageReader image) {
-        noted(image.head(), image.sizeBytes());
+    void onOpened(ImageReader indexSnapshot) {
+        setCurrent(indexSnapshot.header(), indexSnapshot.sizeBytes());
     }
 
-    private void noted(ImageHead head, long bytes) {
-        position = head.position();
-        cleanRevision = head.forgottenRevision();
+    private void setCurrent(SnapshotHeader snapshotHeader, long bytes) {
+        position = snapshotHeader.position();
+        cleanRevision = snapshotHeader.indexCompactedRevision();
         sizeBytes = bytes;
     }
 
-    void rejected(CorruptStoreException cause) {
+    void onRejected(CorruptStoreException cause) {
         LOG.warn("the index snapshot is unusable; replaying the whole log: {}", cause.getMessage());
         position = 0;
         cleanRevision = Long.MAX_VALUE;
@@ -124,75 +127,78 @@ final class Images {
     }
 
     /** Returns the log growth after which a new snapshot is due. */
-    long worthBytes(long segmentBytes) {
-        return Math.max(segmentBytes / SEGMENT_DIVISOR, sizeBytes / IMAGE_DIVISOR);
+    long dueAfterBytes(long segmentBytes) {
+        return Math.max(segmentBytes / SEGMENT_DIVISOR, sizeBytes / SNAPSHOT_DIVISOR);
     }
 
     /** Returns the size of the log after the snapshot's position. */
-    long bytesBehind(SegmentTable table) {
-        long behind = 0;
+    long bytesSince(SegmentTable table) {
+        long bytes = 0;
         for (int i = table.count() - 1; i >= 0; i--) {
             Segment segment = table.get(i);
             SegmentHeader header = segment.header();
-            if (header.firstSequence() <= Place.sequence(position)) {
-                boolean holdsPosition = header.lastSequence() >= Place.sequence(position);
-                return behind + (holdsPosition ? Math.max(0, segment.end() - Place.offset(position)) : 0);
+            if (header.firstSequence() <= RecordAddress.sequence(position)) {
+                boolean holdsPosition = header.lastSequence() >= RecordAddress.sequence(position);
+                return bytes + (holdsPosition ? Math.max(0, segment.end() - RecordAddress.offset(position)) : 0);
             }
-            behind += segment.end() - SegmentHeader.BYTES;
+            bytes += segment.end() - SegmentHeader.BYTES;
         }
-        return behind;
+        return bytes;
     }
 
     /** Returns the usage of the segments up to a position; {@code rowBytes} is that of the last one at the position. */
-    private static Map<Integer, ImageHead.Account> accounts(SegmentTable table, long position, long rowBytes) {
-        Map<Integer, ImageHead.Account> accounts = new HashMap<>();
-        int last = table.indexOfSequence(Place.sequence(position));
+    private static Map<Integer, SnapshotHeader.Usage> usageUpTo(SegmentTable table, long position, long rowBytes) {
+        Map<Integer, SnapshotHeader.Usage> usageUpTo = new HashMap<>();
+        int last = table.indexOfSequence(RecordAddress.sequence(position));
         for (int i = 0; i <= last; i++) {
             Segment segment = table.get(i);
-            ImageHead.Account now = segment.usage().account();
-            accounts.put(
+            SnapshotHeader.Usage current = segment.usage().counters();
+            usageUpTo.put(
                     segment.header().fileId(),
-                    i < last ? now : new ImageHead.Account(rowBytes, now.releasedPuts(), now.releasedTombstones()));
+                    i < last
+                            ? current
+                            : new SnapshotHeader.Usage(rowBytes, current.releasedPuts(), current.releasedTombstones()));
         }
-        return accounts;
+        return usageUpTo;
     }
 
     /** Returns the sealed segments before the one that contains a position. */
-    private static Map<Integer, SealedSegment> sealed(SegmentTable table, long position) {
-        Map<Integer, SealedSegment> sealed = new HashMap<>();
-        for (int i = 0; i < table.indexOfSequence(Place.sequence(position)); i++) {
-            SealedSegment known = table.get(i).sealed(table.get(i + 1).header().before());
-            if (known != null) {
-                sealed.put(table.get(i).header().fileId(), known);
+    private static Map<Integer, SealedSegment> sealedBefore(SegmentTable table, long position) {
+        Map<Integer, SealedSegment> sealedBefore = new HashMap<>();
+        for (int i = 0; i < table.indexOfSequence(RecordAddress.sequence(position)); i++) {
+            SealedSegment scanResult =
+                    table.get(i).scanResult(table.get(i + 1).header().before());
+            if (scanResult != null) {
+                sealedBefore.put(table.get(i).header().fileId(), scanResult);
             }
         }
-        return sealed;
+        return sealedBefore;
     }
 
     /** Starts an index snapshot of the log up to {@code tail}. The caller holds a reference to the table. */
-    ImageWriter begin(SegmentTable table, Tail tail, long forgottenRevision, long resetPlace, LogSync syncs)
+    ImageWriter begin(SegmentTable table, Tail tail, long indexCompactedRevision, long liveRowsAddress, LogSyncer syncs)
             throws IOException {
-        ImageHead head = new ImageHead(
+        SnapshotHeader snapshotHeader = new SnapshotHeader(
                 tail.segment().header().storeId(),
                 tail.segment().checksumBefore(tail.end()),
                 tail.position(),
                 tail.info().revision(),
-                forgottenRevision,
-                resetPlace,
-                accounts(table, tail.position(), tail.rowBytes()),
-                sealed(table, tail.position()));
+                indexCompactedRevision,
+                liveRowsAddress,
+                usageUpTo(table, tail.position(), tail.rowBytes()),
+                sealedBefore(table, tail.position()));
         Path temporary = directory.resolve(NAME + SegmentName.TEMPORARY_SUFFIX);
-        return new ImageWriter(files, temporary, head, new ImageWriter.Committer() {
+        return new ImageWriter(files, temporary, snapshotHeader, new ImageWriter.Committer() {
             @Override
-            public ImageEnd syncLog() throws IOException {
-                return syncs.syncForImage();
+            public SnapshotFooter syncLog() throws IOException {
+                return syncs.syncForIndexSnapshot();
             }
 
             @Override
             public void install(long bytes) throws IOException {
                 files.rename(temporary, directory.resolve(NAME));
                 files.syncDirectory(directory);
-                noted(head, bytes);
+                setCurrent(snapshotHeader, bytes);
             }
         });
     }

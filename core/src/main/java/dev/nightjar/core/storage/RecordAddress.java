@@ -12,27 +12,27 @@ package dev.nightjar.core.storage;
  * <p>A log <i>position</i> has the same layout, with the segment's sequence number instead of its file ID. Unlike
  * addresses, positions are ordered.
  */
-public final class Place {
+public final class RecordAddress {
 
     private static final long OFFSET_MASK = 0xffff_ffffL;
 
-    private Place() {}
+    private RecordAddress() {}
 
     public static long of(int fileId, long offset) {
         return ((long) fileId << Integer.SIZE) | offset;
     }
 
-    public static int fileId(long place) {
-        return (int) (place >>> Integer.SIZE);
+    public static int fileId(long address) {
+        return (int) (address >>> Integer.SIZE);
     }
 
-    public static long offset(long place) {
-        return place & OFFSET_MASK;
+    public static long offset(long address) {
+        return address & OFFSET_MASK;
     }
 
     /** Returns the exception for an index entry that points into a deleted file. */
-    static IllegalStateException gone(long place) {
-        return new IllegalStateException("the index points into a deleted segment: " + Long.toHexString(place));
+    static IllegalStateException deletedFileError(long address) {
+        return new IllegalStateException("the index points into a deleted segment: " + Long.toHexString(address));
     }
 
     public static long position(int sequence, long offset) {

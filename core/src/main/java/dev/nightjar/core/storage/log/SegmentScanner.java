@@ -10,9 +10,9 @@ import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameFormat;
 import dev.nightjar.core.storage.FrameInfo;
-import dev.nightjar.core.storage.ImageFormat.ImageHead;
-import dev.nightjar.core.storage.ImageFormat.SealedSegment;
-import dev.nightjar.core.storage.Place;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SealedSegment;
+import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotHeader;
+import dev.nightjar.core.storage.RecordAddress;
 import dev.nightjar.core.storage.segment.Segment;
 import dev.nightjar.core.storage.segment.SegmentHeader;
 import dev.nightjar.core.storage.segment.SegmentName;
@@ -33,45 +33,49 @@ import org.jspecify.annotations.Nullable;
  * Scans the segment files for {@link Recovery} and returns the results in log order. Background threads scan ahead if
  * the file system benefits from it. Confined to the thread that opens the log.
  */
-final class SegmentScans implements AutoCloseable {
+final class SegmentScanner implements AutoCloseable {
 
     private final FileSystem files;
     private final Path directory;
     private final List<SegmentName> names;
-    private final @Nullable ImageHead image;
+    private final @Nullable SnapshotHeader indexSnapshot;
     private final List<CompletableFuture<SegmentScan>> scans = new ArrayList<>();
     private final FileWindow callerWindow = new FileWindow();
 
     /** Index of the first file that no thread has claimed. */
-    private final AtomicInteger begun = new AtomicInteger();
+    private final AtomicInteger nextUnclaimed = new AtomicInteger();
 
     private int next;
 
     /** @param helpers runs scans ahead of the caller; may run them late, or on the calling thread */
-    SegmentScans(
-            FileSystem files, Path directory, List<SegmentName> names, @Nullable ImageHead image, Executor helpers) {
+    SegmentScanner(
+            FileSystem files,
+            Path directory,
+            List<SegmentName> names,
+            @Nullable SnapshotHeader indexSnapshot,
+            Executor helpers) {
         this.files = files;
         this.directory = directory;
         this.names = names;
-        this.image = image;
+        this.indexSnapshot = indexSnapshot;
         names.forEach(name -> scans.add(new CompletableFuture<>()));
         for (int i = 1; i < Math.min(files.readParallelism(), names.size()); i++) {
             helpers.execute(() -> {
-                FileWindow own = new FileWindow();
-                while (scanAhead(own)) {}
+                FileWindow window = new FileWindow();
+                while (scanAhead(window)) {}
             });
         }
     }
 
     /** Claims and scans the next file. Returns false if none is left. */
-    private boolean scanAhead(FileWindow through) {
-        int number = begun.getAndIncrement();
+    private boolean scanAhead(FileWindow window) {
+        int number = nextUnclaimed.getAndIncrement();
         if (number >= names.size()) {
             return false;
         }
         CompletableFuture<SegmentScan> result = scans.get(number);
         try {
-            result.complete(scan(names.get(number), through));
+            result.complete(scan(names.get(number), window));
         } catch (IOException | RuntimeException | Error e) {
             result.completeExceptionally(e);
         }
@@ -91,23 +95,23 @@ final class SegmentScans implements AutoCloseable {
         try {
             window.open(file, path);
             SegmentHeader header =
-                    SegmentHeader.decode(MemorySegment.ofBuffer(window.at(0, SegmentHeader.BYTES)), path);
+                    SegmentHeader.decode(MemorySegment.ofBuffer(window.seek(0, SegmentHeader.BYTES)), path);
             if (header == null) {
-                return foreign(name, path, "the segment header is damaged or foreign");
+                return invalidHeader(name, path, "the segment header is damaged or foreign");
             }
             if (!SegmentName.of(header).equals(name)) {
-                return foreign(name, path, "the segment header belongs to " + SegmentName.of(header));
+                return invalidHeader(name, path, "the segment header belongs to " + SegmentName.of(header));
             }
             Segment candidate = new Segment(header, path, file);
-            SealedSegment known = image == null || image.storeId() != header.storeId()
+            SealedSegment known = indexSnapshot == null || indexSnapshot.storeId() != header.storeId()
                     ? null
-                    : image.sealed().get(header.fileId());
+                    : indexSnapshot.sealed().get(header.fileId());
             SegmentScan scan;
             if (known != null && known.end() == window.size()) {
                 candidate.restore(known);
                 scan = new SegmentScan(name, path, candidate, known.last(), header.syncedPosition(), null);
             } else {
-                scan = walk(candidate, name, window);
+                scan = scanFrames(candidate, name, window);
             }
             segment = candidate;
             return scan;
@@ -118,28 +122,29 @@ final class SegmentScans implements AutoCloseable {
         }
     }
 
-    private static SegmentScan foreign(SegmentName name, Path path, String what) {
-        return new SegmentScan(name, path, null, FrameInfo.FRESH, 0, new Flaw(0, what));
+    private static SegmentScan invalidHeader(SegmentName name, Path path, String description) {
+        return new SegmentScan(name, path, null, FrameInfo.FRESH, 0, new Flaw(0, description));
     }
 
     /** Validates each frame. Only zeros may follow the last one. */
-    private SegmentScan walk(Segment segment, SegmentName name, FileWindow window) throws IOException {
+    private SegmentScan scanFrames(Segment segment, SegmentName name, FileWindow window) throws IOException {
         SegmentHeader header = segment.header();
         FrameInfo last = header.before();
         long syncedPosition = header.syncedPosition();
-        long knownPosition = image == null || image.storeId() != header.storeId() ? 0 : image.position();
+        long knownPosition =
+                indexSnapshot == null || indexSnapshot.storeId() != header.storeId() ? 0 : indexSnapshot.position();
         long offset = SegmentHeader.BYTES;
         Flaw flaw = null;
         while (true) {
             FrameFormat.Header frame =
-                    FrameFormat.readHeader(window.at(offset, FrameFormat.HEADER_BYTES), segment.origin(offset));
+                    FrameFormat.readHeader(window.seek(offset, FrameFormat.HEADER_BYTES), segment.origin(offset));
             if (frame == null) {
                 flaw = isZero(window, offset) ? null : new Flaw(offset, "the frame header is damaged");
                 break;
             }
             syncedPosition = Math.max(syncedPosition, frame.syncedPosition());
-            boolean known = Place.position(header.lastSequence(), offset) < knownPosition;
-            if (!FrameFormat.isPayloadValid(window.at(offset, frame.totalBytes()), frame, known)) {
+            boolean known = RecordAddress.position(header.lastSequence(), offset) < knownPosition;
+            if (!FrameFormat.isPayloadValid(window.seek(offset, frame.totalBytes()), frame, known)) {
                 flaw = new Flaw(offset, "the frame does not match its checksum");
                 break;
             }
@@ -147,7 +152,7 @@ final class SegmentScans implements AutoCloseable {
             if (info.revision() < last.revision() || info.appliedIndex() < last.appliedIndex()) {
                 throw new CorruptStoreException(segment.path(), offset, "the frame is older than the one before");
             }
-            segment.frameAdded(offset, offset + frame.totalBytes(), info.revision());
+            segment.addFrame(offset, offset + frame.totalBytes(), info.revision());
             last = info;
             offset += frame.totalBytes();
         }
@@ -155,23 +160,23 @@ final class SegmentScans implements AutoCloseable {
     }
 
     private static boolean isZero(FileWindow window, long from) throws IOException {
-        for (long at = from; at < window.size(); ) {
-            MemorySegment piece = MemorySegment.ofBuffer(window.at(at, 1));
-            if (!Recovery.isZero(piece, 0)) {
+        for (long seek = from; seek < window.size(); ) {
+            MemorySegment chunk = MemorySegment.ofBuffer(window.seek(seek, 1));
+            if (!Recovery.isZero(chunk, 0)) {
                 return false;
             }
-            at += piece.byteSize();
+            seek += chunk.byteSize();
         }
         return true;
     }
 
     /** Returns the scan of the next file. The caller owns its segment. */
     SegmentScan next() throws IOException {
-        CompletableFuture<SegmentScan> wanted = scans.get(next);
-        while (!wanted.isDone() && scanAhead(callerWindow)) {}
+        CompletableFuture<SegmentScan> needed = scans.get(next);
+        while (!needed.isDone() && scanAhead(callerWindow)) {}
         SegmentScan scan;
         try {
-            scan = wanted.join();
+            scan = needed.join();
         } catch (CompletionException e) {
             switch (e.getCause()) {
                 case IOException failure -> throw failure;
@@ -189,7 +194,7 @@ final class SegmentScans implements AutoCloseable {
     /** Waits for running scans and closes the segments that {@link #next} has not returned. */
     @Override
     public void close() throws IOException {
-        int end = Math.min(begun.getAndSet(names.size()), names.size());
+        int end = Math.min(nextUnclaimed.getAndSet(names.size()), names.size());
         for (int i = 0; i < end; i++) {
             SegmentScan scan = scans.get(i).exceptionally(failure -> null).join();
             if (scan != null) {
@@ -199,7 +204,7 @@ final class SegmentScans implements AutoCloseable {
     }
 
     /** An invalid header or frame. */
-    record Flaw(long offset, String what) {}
+    record Flaw(long offset, String description) {}
 
     /**
      * The result of scanning one segment file in isolation. {@link Recovery} checks it against its neighbors.
@@ -257,12 +262,12 @@ final class SegmentScans implements AutoCloseable {
          * Returns a buffer positioned at {@code offset} with at least {@code bytes} remaining, unless the file ends
          * first. Valid until the next call.
          */
-        ByteBuffer at(long offset, long bytes) throws IOException {
-            long wanted = Math.min(bytes, size - offset);
-            if (offset < start || offset + wanted > start + length) {
+        ByteBuffer seek(long offset, long bytes) throws IOException {
+            long needed = Math.min(bytes, size - offset);
+            if (offset < start || offset + needed > start + length) {
                 // Do not read ahead of the header, which is all that most files need.
-                long atOnce = offset == 0 ? wanted : Math.max(wanted, BYTES);
-                fill(offset, Math.toIntExact(Math.min(atOnce, size - offset)));
+                long readBytes = offset == 0 ? needed : Math.max(needed, BYTES);
+                fill(offset, Math.toIntExact(Math.min(readBytes, size - offset)));
             }
             return memory.limit(length).position((int) (offset - start));
         }
