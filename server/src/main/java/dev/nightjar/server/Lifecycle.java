@@ -50,7 +50,7 @@ final class Lifecycle {
     /** A timeout or an interrupt interrupts the starter. An interrupt remains set for the caller. */
     static NightjarServer start(Starter starter, long timeoutNanos) throws StartFailure {
         if (Thread.currentThread().isInterrupted()) {
-            throw new StartFailure("interrupted before the start");
+            throw new StartFailure("interrupted before startup");
         }
         preload();
         CompletableFuture<NightjarServer> result = new CompletableFuture<>();
@@ -75,8 +75,7 @@ final class Lifecycle {
             if (abandoned) {
                 throw new StartFailure(
                         "not ready after " + TimeUnit.NANOSECONDS.toMillis(timeoutNanos)
-                                + " ms; a member of a cluster needs"
-                                + " a quorum of its members running and reachable on their peer URLs",
+                                + " ms; a quorum of members must be running and reachable at their peer URLs",
                         result.exceptionNow());
             }
             if (result.exceptionNow() instanceof StartFailure failure) {

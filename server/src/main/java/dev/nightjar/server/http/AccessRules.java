@@ -52,7 +52,7 @@ public final class AccessRules implements HttpHandler {
         String asking = exchange.header("origin");
         String origin = allowed(asking);
         if (asking != null && origin == null && exchange.wantsWebSocket()) {
-            refused(asking).send(exchange); // a browser lets any page read what comes through a socket
+            forbiddenOrigin(asking).send(exchange); // a browser lets any page read what comes through a socket
             return;
         }
         if (origin != null && !exchange.path().startsWith(DEBUG)) {
@@ -61,7 +61,7 @@ public final class AccessRules implements HttpHandler {
             exchange.answerHeader("Access-Control-Allow-Headers", "accept, content-type, authorization");
         }
         if (exchange.method().equals("OPTIONS")) {
-            HttpReply.text(200, "").send(exchange);
+            Response.text(200, "").send(exchange);
         } else {
             next.handle(exchange);
         }
@@ -79,17 +79,16 @@ public final class AccessRules implements HttpHandler {
         return origin + (origin.startsWith("https:") ? ":443" : ":80");
     }
 
-    private static HttpReply refused(String origin) {
-        return HttpReply.error(403, "Pages of " + origin + " may not open a WebSocket here; see --cors.");
+    private static Response forbiddenOrigin(String origin) {
+        return Response.error(403, "WebSocket connections from origin " + origin + " are not allowed; see --cors.");
     }
 
-    private static HttpReply misdirected(String host) {
-        return HttpReply.error(
+    private static Response misdirected(String host) {
+        return Response.error(
                 421,
-                "This server may not be called by the name \"" + host + "\".\n\n"
-                        + "Either allow that name with --host-whitelist, or serve clients over TLS, where any name will"
-                        + " do.\nThe rule keeps out web pages that pass off the server's address as that of their own"
-                        + " host (DNS rebinding, CVE-2018-5702).");
+                "The host name \"" + host + "\" is not allowed.\n\n"
+                        + "Add it to --host-whitelist, or use TLS, which accepts any host name.\n"
+                        + "This check prevents DNS rebinding attacks (CVE-2018-5702).");
     }
 
     /** Without the port, and an IPv6 address with a port without its brackets. */

@@ -24,8 +24,8 @@ import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 
 /**
- * {@code /members/hashkv}: the hash of this member's history, as etcd's members ask one another for it: a GET whose body
- * names the revision. All else is left to others. Runs on event loops.
+ * {@code /members/hashkv}: the hash of this member's history, as etcd's members ask one another for it: a GET whose
+ * body names the revision. All else is left to others. Runs on event loops.
  */
 public final class HashPage implements HttpHandler {
     private static final String PATH = "/members/hashkv";
@@ -57,40 +57,42 @@ public final class HashPage implements HttpHandler {
 
     @Override
     public void handle(HttpExchange exchange) {
-        if (!exchange.path().equals(PATH)) {
+        if (exchange.path().equals(PATH)) {
+            Response.requireGet(exchange, this::serve);
+        } else {
             others.handle(exchange);
-            return;
         }
-        String cluster = exchange.header("x-etcd-cluster-id");
-        if (!exchange.method().equals("GET")) {
-            HttpReply.notAllowed("GET").send(exchange);
-        } else if (cluster != null && !cluster.isEmpty() && !cluster.equals(clusterId)) {
-            HttpReply.error(412, "cluster ID mismatch").send(exchange);
+    }
+
+    private void serve(HttpExchange exchange) {
+        String remoteClusterId = exchange.header("x-etcd-cluster-id");
+        if (remoteClusterId != null && !remoteClusterId.isEmpty() && !remoteClusterId.equals(clusterId)) {
+            Response.error(412, "cluster ID mismatch").send(exchange);
         } else {
             exchange.open(Question::new);
         }
     }
 
     /** The answer to a body. */
-    CompletableFuture<HttpReply> answer(String body) {
+    CompletableFuture<Response> answer(String body) {
         long asked;
         try {
             JsonObject question = JsonParser.parseString(body).getAsJsonObject();
             asked = question.has("revision") ? question.get("revision").getAsLong() : 0;
         } catch (JsonParseException | IllegalStateException | NumberFormatException | UnsupportedOperationException e) {
-            return CompletableFuture.completedFuture(HttpReply.error(400, "error unmarshalling request"));
+            return CompletableFuture.completedFuture(Response.error(400, "error unmarshalling request"));
         }
         return hashes.apply(asked).handle((hash, failure) -> {
             Throwable reason = failure instanceof CompletionException ? failure.getCause() : failure;
-            return reason == null ? found(hash) : HttpReply.error(400, text(reason));
+            return reason == null ? found(hash) : Response.error(400, text(reason));
         });
     }
 
-    private HttpReply found(KvHash hash) {
-        return HttpReply.json("{\"header\":{\"revision\":" + revision.getAsLong() + "},\"hash\":"
+    private Response found(KvHash hash) {
+        return Response.json("{\"header\":{\"revision\":" + revision.getAsLong() + "},\"hash\":"
                         + Integer.toUnsignedString(hash.hash()) + ",\"compact_revision\":" + hash.compactedRevision()
                         + ",\"hash_revision\":" + hash.revision() + "}")
-                .with(PeerFrontend.CLUSTER_ID, clusterId);
+                .withHeader(PeerFrontend.CLUSTER_ID, clusterId);
     }
 
     private static String text(Throwable reason) {
@@ -115,7 +117,7 @@ public final class HashPage implements HttpHandler {
         @Override
         public void onBody(ByteBuf piece) {
             if (body.length() + piece.readableBytes() > MOST_BYTES) {
-                reply(HttpReply.error(400, "error reading body"));
+                reply(Response.error(400, "error reading body"));
                 return;
             }
             body.append(piece.toString(StandardCharsets.UTF_8));
@@ -131,10 +133,10 @@ public final class HashPage implements HttpHandler {
 
         @Override
         public void onInputFailed(Status status) {
-            reply(HttpReply.error(400, String.valueOf(status.getDescription())));
+            reply(Response.error(400, String.valueOf(status.getDescription())));
         }
 
-        private void reply(HttpReply reply) {
+        private void reply(Response reply) {
             if (!answered) {
                 answered = true;
                 call.begin(reply.status(), reply.contentType(), Map.copyOf(reply.headers()));

@@ -4,39 +4,28 @@
  */
 package dev.nightjar.server.http;
 
+import dev.nightjar.server.node.Watchdog.StorageFault;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** What the health paths need to know of the server behind them. Called on any thread; no method blocks. */
+/** The member state that the health endpoints check. Implementations are thread-safe and do not block. */
 public interface HealthSource {
-    /** @param stalled true if the member is blocked, false if its disk is full */
-    record Fault(String reason, boolean stalled) {}
 
-    /** The kinds of alarm that are raised, as the API spells them: {@code NOSPACE}, {@code CORRUPT}. */
+    /** Returns the active alarm types by their API names, such as {@code NOSPACE}. */
     Set<String> alarms();
 
-    /** Why this member cannot write, or null if it can. */
+    /** Returns the reason why the member cannot write, or null if it can. */
     @Nullable
-    Fault storageFault();
+    StorageFault storageFault();
 
-    /** Whether a leader is known. */
     boolean leaderKnown();
 
-    /** Whether this member is a learner. */
     boolean learner();
 
-    /**
-     * Reads one key locally, as a client would.
-     *
-     * @return null once it worked, or the error's text; never completes exceptionally
-     */
+    /** Reads one key locally. Completes with null on success, otherwise with the error text. */
     CompletableFuture<@Nullable String> serializableRead();
 
-    /** The same through the log, so that it works only with a quorum. */
+    /** Like {@link #serializableRead}, but requires a quorum. */
     CompletableFuture<@Nullable String> linearizableRead();
-
-    /** The cluster's version in three numbers, or null while it is not decided. */
-    @Nullable
-    String clusterVersion();
 }

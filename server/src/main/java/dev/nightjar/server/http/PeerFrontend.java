@@ -42,26 +42,21 @@ public final class PeerFrontend implements HttpHandler {
 
     @Override
     public void handle(HttpExchange exchange) {
-        page(exchange).send(exchange);
+        switch (exchange.path()) {
+            case "/version" -> Response.requireGet(exchange, Response.version(clusterVersion.get())::send);
+            case "/members" -> Response.requireGet(exchange, this::serveMembers);
+            default -> Response.notFound().send(exchange);
+        }
     }
 
-    private HttpReply page(HttpExchange exchange) {
-        boolean get = exchange.method().equals("GET");
-        return switch (exchange.path()) {
-            case "/version" -> get ? VersionPage.of(clusterVersion.get()) : HttpReply.notAllowed("GET");
-            case "/members" -> get ? members() : HttpReply.notAllowed("GET");
-            default -> HttpReply.notFound();
-        };
-    }
-
-    private HttpReply members() {
-        return HttpReply.json(memberList()).with(CLUSTER_ID, clusterId).with(NIGHTJAR_VERSION, Version.NIGHTJAR);
-    }
-
-    private String memberList() {
-        return members.get().stream()
+    private void serveMembers(HttpExchange exchange) {
+        String json = members.get().stream()
                 .sorted(Comparator.comparing(Member::getID, Long::compareUnsigned))
                 .map(MemberJson::of)
                 .collect(Collectors.joining(",", "[", "]\n"));
+        Response.json(json)
+                .withHeader(CLUSTER_ID, clusterId)
+                .withHeader(NIGHTJAR_VERSION, Version.NIGHTJAR)
+                .send(exchange);
     }
 }

@@ -23,8 +23,6 @@ import org.jspecify.annotations.Nullable;
  * of all served methods exist from the start, each with every status code, so counting is a look-up and an addition.
  */
 public final class GrpcMetrics implements WireObserver {
-    static final String[] LABELS = {"grpc_method", "grpc_service", "grpc_type"};
-    static final String[] LABELS_AND_CODE = {"grpc_code", "grpc_method", "grpc_service", "grpc_type"};
 
     private static final String WATCH = "etcdserverpb.Watch/Watch";
 
@@ -32,19 +30,41 @@ public final class GrpcMetrics implements WireObserver {
     private final Map<String, Series> byMethod;
 
     /**
-     * Creates the series.
-     *
-     * @param methods all that the port serves
-     * @param timed whether the time that calls take is shown too
+     * @param methods the methods to export; calls of others count only towards the byte totals
+     * @param recordLatency whether to export latency histograms
      */
-    public GrpcMetrics(Metrics metrics, Collection<? extends MethodDescriptor<?, ?>> methods, boolean timed) {
+    public GrpcMetrics(Metrics metrics, Collection<? extends MethodDescriptor<?, ?>> methods, boolean recordLatency) {
         this.metrics = metrics;
-        Histogram handling = timed ? metrics.handlingSeconds() : null;
-        Map<String, Series> series = new HashMap<>();
+        MetricRegistry registry = metrics.registry;
+        String[] labels = {"grpc_method", "grpc_service", "grpc_type"};
+        String[] labelsWithCode = {"grpc_code", "grpc_method", "grpc_service", "grpc_type"};
+        CallbackMetric started = registry.callbackCounter("grpc_server_started_total", "RPCs started.", labels);
+        CallbackMetric handled = registry.callbackCounter(
+                "grpc_server_handled_total", "RPCs completed, by status code.", labelsWithCode);
+        CallbackMetric received =
+                registry.callbackCounter("grpc_server_msg_received_total", "Messages received from clients.", labels);
+        CallbackMetric sent =
+                registry.callbackCounter("grpc_server_msg_sent_total", "Messages sent to clients.", labels);
+        Histogram latency = recordLatency
+                ? registry.histogramWithDefaultBuckets(
+                        "grpc_server_handling_seconds", "RPC latency. Requires --metrics=extensive.", labels)
+                : null;
+
+        Map<String, Series> seriesByMethod = new HashMap<>();
         for (MethodDescriptor<?, ?> method : methods) {
-            series.put(method.getFullMethodName(), new Series(metrics, method, handling));
+            String type = typeName(method.getType());
+            String service = Objects.requireNonNullElse(method.getServiceName(), "");
+            String name = Objects.requireNonNullElse(method.getBareMethodName(), "");
+            Series series = new Series(
+                    latency == null ? null : latency.labelValues(name, service, type),
+                    method.getFullMethodName().equals(WATCH));
+            started.bind(series.started::sum, name, service, type);
+            received.bind(series.received::sum, name, service, type);
+            sent.bind(series.sent::sum, name, service, type);
+            series.handled.forEach((code, count) -> handled.bind(count::sum, codeName(code), name, service, type));
+            seriesByMethod.put(method.getFullMethodName(), series);
         }
-        this.byMethod = Map.copyOf(series);
+        this.byMethod = Map.copyOf(seriesByMethod);
     }
 
     @Override
@@ -87,36 +107,6 @@ public final class GrpcMetrics implements WireObserver {
         }
     }
 
-    /** The series of one method. */
-    private static final class Series {
-        final LongAdder started = new LongAdder();
-        final LongAdder received = new LongAdder();
-        final LongAdder sent = new LongAdder();
-        final Map<Status.Code, LongAdder> handled = new EnumMap<>(Status.Code.class);
-        final @Nullable DistributionDataPoint handling;
-        final boolean watch;
-
-        Series(Metrics metrics, MethodDescriptor<?, ?> method, @Nullable Histogram handling) {
-            String type = typeName(method.getType());
-            String service = text(method.getServiceName());
-            String name = text(method.getBareMethodName());
-            metrics.grpcStarted.follow(started::sum, name, service, type);
-            metrics.grpcReceived.follow(received::sum, name, service, type);
-            metrics.grpcSent.follow(sent::sum, name, service, type);
-            for (Status.Code code : Status.Code.values()) {
-                LongAdder ended = new LongAdder();
-                handled.put(code, ended);
-                metrics.grpcHandled.follow(ended::sum, codeName(code), name, service, type);
-            }
-            this.handling = handling == null ? null : handling.labelValues(name, service, type);
-            this.watch = method.getFullMethodName().equals(WATCH);
-        }
-
-        private static String text(@Nullable String part) {
-            return part == null ? "" : part;
-        }
-    }
-
     private static String typeName(MethodDescriptor.MethodType type) {
         return switch (type) {
             case UNARY -> "unary";
@@ -140,5 +130,23 @@ public final class GrpcMetrics implements WireObserver {
             name.append(word.charAt(0)).append(word.substring(1).toLowerCase(Locale.ROOT));
         }
         return name.toString();
+    }
+
+    /** The series of one method. */
+    private static final class Series {
+        final LongAdder started = new LongAdder();
+        final LongAdder received = new LongAdder();
+        final LongAdder sent = new LongAdder();
+        final Map<Status.Code, LongAdder> handled = new EnumMap<>(Status.Code.class);
+        final @Nullable DistributionDataPoint handling;
+        final boolean watch;
+
+        Series(@Nullable DistributionDataPoint handling, boolean watch) {
+            this.handling = handling;
+            this.watch = watch;
+            for (Status.Code code : Status.Code.values()) {
+                handled.put(code, new LongAdder());
+            }
+        }
     }
 }

@@ -5,321 +5,286 @@
 package dev.nightjar.server.metrics;
 
 import dev.nightjar.server.config.Version;
+import dev.nightjar.server.metrics.MetricRegistry.SetGauge;
 import io.prometheus.metrics.core.datapoints.CounterDataPoint;
-import io.prometheus.metrics.core.datapoints.DistributionDataPoint;
-import io.prometheus.metrics.core.datapoints.GaugeDataPoint;
 import io.prometheus.metrics.core.metrics.Counter;
 import io.prometheus.metrics.core.metrics.Gauge;
 import io.prometheus.metrics.core.metrics.Histogram;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Every metric of a server, under etcd's names. Any thread; one instance for each server, so that several in one
- * process do not mix.
+ * The metrics of one server, with etcd's names, types and buckets. Each server has its own registry, so several can
+ * share a JVM. Thread-safe.
  *
- * <p>What happens in the server layer is counted here: {@code metrics.proposalsFailed.inc()}. What other layers know is
- * read from them at each scrape: {@code metrics.keysTotal.follow(store::keyCount)}. A metric with labels is resolved to
- * its series once, by the methods at the end, and the series kept by the caller. Times are observed in seconds, see
- * {@link #seconds}. Names ending in {@code _total} are gauges where etcd has gauges.
+ * <p>Events are recorded directly, as in {@code proposalsFailed.inc()}. Values that another component already maintains
+ * are read at scrape time, as in {@code keysTotal.bind(store::keyCount)}. Some names that end in {@code _total} are
+ * gauges, because they are in etcd.
  */
-public final class Metrics extends MetricFamilies {
-    /** The media type of {@link #text}. */
-    public static final String CONTENT_TYPE = MetricsText.CONTENT_TYPE;
+public final class Metrics {
 
-    /** Distinct versions that clients may claim before further ones are counted together: each is a series for good. */
+    /** The media type of {@link #text}. */
+    public static final String CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
+
+    /** Limits label cardinality: further client versions count as unknown. */
     static final int MAX_CLIENT_VERSIONS = 32;
 
-    /** A longer version counts as unknown, or any client could add megabytes to every scrape. */
+    /** Longer versions count as unknown, so that a client cannot inflate every scrape. */
     private static final int MAX_CLIENT_VERSION_LENGTH = 64;
 
-    private static final String PENDING_EVENTS =
-            "Always 0: events are queued for no stream, they wait in the history that all share.";
+    final MetricRegistry registry = new MetricRegistry();
 
-    // Server and log
+    // Server and Raft
 
-    public final LiveGauge hasLeader = live("etcd_server_has_leader", "1 if this member knows a leader, else 0.");
-    public final LiveGauge isLeader = live("etcd_server_is_leader", "1 while this member leads, else 0.");
-    public final LiveGauge isLearner = live("etcd_server_is_learner", "1 while this member is a learner, else 0.");
-    public final LiveGauge stalled = live(
-            "nightjar_server_stalled", "1 while this member is blocked writing its log or vote, or applying, else 0.");
-    public final LiveGauge diskFull =
-            live("nightjar_server_disk_full", "1 while the disk of this member's store or log is full, else 0.");
-    public final LiveCounter leaderChangesSeen = read(
-            "etcd_server_leader_changes_seen_total", "Times that a leader appeared, the first one of a run included.");
-    public final LiveGauge proposalsCommitted =
-            live("etcd_server_proposals_committed_total", "Index up to which log entries are committed.");
-    public final LiveGauge proposalsApplied =
-            live("etcd_server_proposals_applied_total", "Index up to which log entries are applied.");
-    public final LiveGauge proposalsPending =
-            live("etcd_server_proposals_pending", "Proposals that wait for their result.");
-    public final CounterDataPoint proposalsFailed =
-            counter("etcd_server_proposals_failed_total", "Proposals that were refused or timed out.");
-    public final CounterDataPoint slowApplies =
-            counter("etcd_server_slow_apply_total", "Applies and reads that took longer than they should.");
-    public final LiveCounter slowReadIndexes =
-            read("etcd_server_slow_read_indexes_total", "Reads that no leader has confirmed in time.");
-    public final LiveCounter readIndexesFailed = read(
-            "etcd_server_read_indexes_failed_total",
-            "Times that a read was not confirmed by a leader, and asked again.");
-    public final CounterDataPoint lateHeartbeats = counter(
-            "etcd_server_heartbeat_send_failures_total",
-            "Heartbeats that this member, as leader, has sent more than an interval too late.");
-    public final CounterDataPoint learnersPromoted = counter(
-            "etcd_server_learner_promote_successes", "Learners that became voters because a client asked this member.");
-    public final GaugeDataPoint installingSnapshots = Gauge.builder()
-            .withoutExemplars()
-            .name("etcd_server_snapshot_apply_in_progress_total")
-            .help("1 while a snapshot of another member takes the place of the store, else 0.")
-            .register(registry);
-    public final LiveGauge quotaBackendBytes =
-            live("etcd_server_quota_backend_bytes", "Size of the store at which writes are refused, in bytes.");
-    public final CounterDataPoint healthSuccess =
-            counter("etcd_server_health_success", "Requests of /health that found the server healthy.");
-    public final CounterDataPoint healthFailures =
-            counter("etcd_server_health_failures", "Requests of /health that found the server unhealthy.");
+    final CallbackMetric hasLeader =
+            registry.callbackGauge("etcd_server_has_leader", "1 if a leader exists, otherwise 0.");
+    final CallbackMetric isLeader =
+            registry.callbackGauge("etcd_server_is_leader", "1 if this member is the leader, otherwise 0.");
+    final CallbackMetric isLearner =
+            registry.callbackGauge("etcd_server_is_learner", "1 if this member is a learner, otherwise 0.");
+    final CallbackMetric stalled = registry.callbackGauge(
+            "nightjar_server_stalled", "1 if a Raft log write, vote write or apply is stalled, otherwise 0.");
+    final CallbackMetric diskFull = registry.callbackGauge(
+            "nightjar_server_disk_full", "1 if the disk of the store or the Raft log is full, otherwise 0.");
+    final CallbackMetric leaderChangesSeen = registry.callbackCounter(
+            "etcd_server_leader_changes_seen_total", "Leader changes seen, including the first leader.");
+    final CallbackMetric proposalsCommitted =
+            registry.callbackGauge("etcd_server_proposals_committed_total", "The Raft commit index.");
+    final CallbackMetric proposalsApplied =
+            registry.callbackGauge("etcd_server_proposals_applied_total", "The Raft applied index.");
+    final CallbackMetric proposalsPending =
+            registry.callbackGauge("etcd_server_proposals_pending", "Proposals awaiting a result.");
+    final Counter proposalsFailed =
+            registry.counter("etcd_server_proposals_failed_total", "Proposals that were rejected or timed out.");
+    final Counter slowApplies = registry.counter(
+            "etcd_server_slow_apply_total", "Applies and reads that exceeded --warning-apply-duration.");
+    final CallbackMetric slowReadIndexes =
+            registry.callbackCounter("etcd_server_slow_read_indexes_total", "Read index requests that timed out.");
+    final CallbackMetric readIndexesFailed = registry.callbackCounter(
+            "etcd_server_read_indexes_failed_total", "Read index requests that failed and were retried.");
+    final Counter lateHeartbeats = registry.counter(
+            "etcd_server_heartbeat_send_failures_total", "Leader heartbeats sent more than one interval late.");
+    final Counter learnersPromoted =
+            registry.counter("etcd_server_learner_promote_successes", "Successful learner promotions via this member.");
+    final Counter promotionFailures = registry.counter(
+            "etcd_server_learner_promote_failures", "Failed learner promotions via this member.", "Reason");
+    final Gauge installingSnapshots = registry.gauge(
+            "etcd_server_snapshot_apply_in_progress_total",
+            "1 while a received snapshot is being installed, otherwise 0.");
+    final CallbackMetric quotaBackendBytes =
+            registry.callbackGauge("etcd_server_quota_backend_bytes", "The storage quota in bytes.");
+    final CallbackMetric authRevision =
+            registry.callbackGauge("etcd_debugging_auth_revision", "The current revision of the auth store.");
+    final Gauge serverId = registry.gauge("etcd_server_id", "The member ID as a label; always 1.", "server_id");
+    final Gauge features = registry.gauge(
+            "etcd_server_feature_enabled", "1 if the feature gate is enabled, otherwise 0.", "name", "stage");
+    final SetGauge clusterVersion = registry.setGauge(
+            "etcd_cluster_version", "1 for the current cluster version, 0 for previous ones.", "cluster_version");
 
     // Disk
 
-    public final DistributionDataPoint walFsyncDuration =
-            histogram("etcd_disk_wal_fsync_duration_seconds", "Time of one fsync of the log.", 0.001, 14);
-    public final DistributionDataPoint walWriteDuration =
-            histogram("etcd_disk_wal_write_duration_seconds", "Time of one write to the log.", 0.001, 14);
-    public final LiveGauge walWriteBytes = live("etcd_disk_wal_write_bytes_total", "Bytes written to the log.");
-    public final DistributionDataPoint backendCommitDuration =
-            histogram("etcd_disk_backend_commit_duration_seconds", "Time of one commit to the store.", 0.001, 14);
-    public final DistributionDataPoint backendSnapshotDuration = histogram(
-            "etcd_disk_backend_snapshot_duration_seconds", "Time to send the whole store to a client.", 0.01, 17);
-    public final DistributionDataPoint snapshotSaveDuration = histogram(
-            "etcd_debugging_snap_save_total_duration_seconds",
-            "Time to save a snapshot of the log, which is links to the store's files.",
-            0.001,
-            14);
-    public final DistributionDataPoint snapshotInstallDuration = histogram(
-            "etcd_snap_db_save_total_duration_seconds",
-            "Time in which a snapshot of another member took the place of the store.",
-            0.1,
-            10);
-    public final DistributionDataPoint defragDuration =
-            histogram("etcd_disk_backend_defrag_duration_seconds", "Time of one defragmentation.", 0.1, 13);
-    public final GaugeDataPoint defragInFlight = Gauge.builder()
-            .withoutExemplars()
-            .name("etcd_disk_defrag_inflight")
-            .help("Defragmentations that are under way.")
-            .register(registry);
+    final Histogram walFsyncDuration =
+            registry.histogram("etcd_disk_wal_fsync_duration_seconds", "Latency of Raft log fsyncs.", 0.001, 14);
+    final Histogram walWriteDuration =
+            registry.histogram("etcd_disk_wal_write_duration_seconds", "Latency of Raft log writes.", 0.001, 14);
+    final CallbackMetric walWriteBytes =
+            registry.callbackGauge("etcd_disk_wal_write_bytes_total", "Bytes written to the Raft log.");
+    final Histogram backendCommitDuration =
+            registry.histogram("etcd_disk_backend_commit_duration_seconds", "Latency of store commits.", 0.001, 14);
+    final Histogram backendSnapshotDuration = registry.histogram(
+            "etcd_disk_backend_snapshot_duration_seconds", "Duration of snapshot downloads by clients.", 0.01, 17);
+    final Histogram snapshotSaveDuration = registry.histogram(
+            "etcd_debugging_snap_save_total_duration_seconds", "Time to save a Raft snapshot.", 0.001, 14);
+    final Histogram snapshotInstallDuration = registry.histogram(
+            "etcd_snap_db_save_total_duration_seconds", "Time to install a received snapshot.", 0.1, 10);
+    final Histogram defragDuration =
+            registry.histogram("etcd_disk_backend_defrag_duration_seconds", "Duration of defragmentations.", 0.1, 13);
+    final Gauge defragInFlight = registry.gauge("etcd_disk_defrag_inflight", "Defragmentations in progress.");
 
-    // Keys and revisions
+    // Store
 
-    public final LiveGauge dbTotalSize =
-            live("etcd_mvcc_db_total_size_in_bytes", "Bytes that the store takes on disk.");
-    public final LiveGauge dbTotalSizeInUse =
-            live("etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes of the store that hold live data.");
-    public final LiveGauge removedBytes = live(
-            "nightjar_store_removed_bytes",
-            "Bytes of deleted files that may still be read, so that the disk keeps them.");
-    public final CounterDataPoint scrubbedBytes =
-            counter("nightjar_store_scrubbed_bytes_total", "Bytes of the store verified in the background.");
-    public final CounterDataPoint scrubFailures =
-            counter("nightjar_store_scrub_failures_total", "Scrub passes that ended at a corrupt or unreadable file.");
-    public final LiveGauge lastScrub = live(
-            "nightjar_store_last_scrub_timestamp_seconds",
-            "Unix time at which the last complete scrub pass ended, 0 if there was none.");
-    public final LiveGauge requestBudgetUsed = live(
-            "nightjar_request_budget_used_bytes", "Memory reserved for client connections, open calls and requests.");
-    public final LiveGauge requestBudgetLimit = live(
-            "nightjar_request_budget_limit_bytes",
-            "Size of the budget for client connections, open calls and requests.");
-    public final LiveCounter requestBudgetRejections = read(
-            "nightjar_request_budget_rejections_total",
-            "Calls, requests and connections that were rejected or evicted because the budget was exhausted.");
-    public final LiveCounter ranges = read("etcd_mvcc_range_total", "Range operations.");
-    public final LiveCounter puts = read("etcd_mvcc_put_total", "Put operations.");
-    public final LiveCounter deletes = read("etcd_mvcc_delete_total", "Delete operations.");
-    public final LiveCounter txns = read("etcd_mvcc_txn_total", "Transactions of more than one operation.");
-    public final DistributionDataPoint hashDuration =
-            histogram("etcd_mvcc_hash_duration_seconds", "Time of one hash of all that is replicated.", 0.01, 15);
-    public final DistributionDataPoint hashRevDuration = histogram(
-            "etcd_mvcc_hash_rev_duration_seconds", "Time of one hash of the keys up to a revision.", 0.01, 15);
-    public final LiveGauge keysTotal = live("etcd_debugging_mvcc_keys_total", "Keys that exist now.");
-    public final LiveGauge currentRevision = live("etcd_debugging_mvcc_current_revision", "The newest revision.");
-    public final LiveGauge compactRevision =
-            live("etcd_debugging_mvcc_compact_revision", "The compacted revision, -1 if there is none.");
-    public final LiveGauge totalPutSize =
-            live("etcd_debugging_mvcc_total_put_size_in_bytes", "Bytes of keys and values put since the start.");
-    public final LiveCounter compactedKeys =
-            read("etcd_debugging_mvcc_db_compaction_keys_total", "Changes that compaction has forgotten.");
-    public final LiveGauge lastCompaction =
-            live("etcd_debugging_mvcc_db_compaction_last", "Unix time of the last compaction, 0 if there was none.");
-    public final DistributionDataPoint compactionDuration = histogram(
-            "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds", "Time of one compaction.", 100, 14);
-    public final DistributionDataPoint compactionPause = histogram(
+    final CallbackMetric dbTotalSize =
+            registry.callbackGauge("etcd_mvcc_db_total_size_in_bytes", "Size of the store on disk.");
+    final CallbackMetric dbTotalSizeInUse =
+            registry.callbackGauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Size of the live data in the store.");
+    final CallbackMetric removedBytes = registry.callbackGauge(
+            "nightjar_store_removed_bytes", "Disk space held by deleted files that are still in use by readers.");
+    public final CallbackMetric scrubbedBytes =
+            registry.callbackCounter("nightjar_store_scrubbed_bytes_total", "Bytes verified by the scrubber.");
+    public final CallbackMetric scrubFailures = registry.callbackCounter(
+            "nightjar_store_scrub_failures_total", "Scrub passes that found a corrupt or unreadable file.");
+    public final CallbackMetric lastScrub = registry.callbackGauge(
+            "nightjar_store_last_scrub_timestamp_seconds", "Unix time of the last completed scrub pass, or 0.");
+    final CallbackMetric ranges = registry.callbackCounter("etcd_mvcc_range_total", "Range operations.");
+    final CallbackMetric puts = registry.callbackCounter("etcd_mvcc_put_total", "Put operations.");
+    final CallbackMetric deletes = registry.callbackCounter("etcd_mvcc_delete_total", "Delete operations.");
+    final CallbackMetric txns =
+            registry.callbackCounter("etcd_mvcc_txn_total", "Transactions with more than one operation.");
+    final Histogram hashDuration =
+            registry.histogram("etcd_mvcc_hash_duration_seconds", "Time to hash all replicated state.", 0.01, 15);
+    final Histogram hashRevDuration = registry.histogram(
+            "etcd_mvcc_hash_rev_duration_seconds", "Time to hash the keys up to a revision.", 0.01, 15);
+    final CallbackMetric keysTotal = registry.callbackGauge("etcd_debugging_mvcc_keys_total", "Live keys.");
+    final CallbackMetric currentRevision =
+            registry.callbackGauge("etcd_debugging_mvcc_current_revision", "The current revision.");
+    final CallbackMetric compactRevision =
+            registry.callbackGauge("etcd_debugging_mvcc_compact_revision", "The compacted revision, or -1.");
+    final CallbackMetric totalPutSize = registry.callbackGauge(
+            "etcd_debugging_mvcc_total_put_size_in_bytes", "Bytes of keys and values put since startup.");
+    final CallbackMetric compactedKeys = registry.callbackCounter(
+            "etcd_debugging_mvcc_db_compaction_keys_total", "Key revisions removed by compaction.");
+    final CallbackMetric lastCompaction =
+            registry.callbackGauge("etcd_debugging_mvcc_db_compaction_last", "Unix time of the last compaction, or 0.");
+    final Histogram compactionDuration = registry.histogram(
+            "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds", "Duration of compactions.", 100, 14);
+    final Histogram compactionPause = registry.histogram(
             "etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds",
-            "Time of one step of a compaction, in which it forgets what is superseded.",
+            "Duration of one index compaction step.",
             0.5,
             14);
-    public final DistributionDataPoint packingPause = histogram(
+    final Histogram mergePause = registry.histogram(
             "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds",
-            "Time of one step of giving back the disk space of what was forgotten.",
+            "Duration of one segment merge step, which reclaims disk space after compaction.",
             1,
             13);
-    public final LiveGauge openReads =
-            live("etcd_mvcc_db_open_read_transactions", "Revisions that running reads keep from compaction.");
+    final CallbackMetric openReads =
+            registry.callbackGauge("etcd_mvcc_db_open_read_transactions", "Revisions pinned by open reads.");
 
     // Leases
 
-    public final LiveCounter leasesGranted = read("etcd_debugging_lease_granted_total", "Leases made.");
-    public final LiveCounter leasesRevoked = read("etcd_debugging_lease_revoked_total", "Leases ended.");
-    public final LiveCounter leasesExpired =
-            read("etcd_debugging_server_lease_expired_total", "Leases that this member ended for want of renewal.");
-    public final CounterDataPoint leasesRenewed =
-            counter("etcd_debugging_lease_renewed_total", "Renewals that this member answered.");
-    public final DistributionDataPoint leaseTtl =
-            histogram("etcd_debugging_lease_ttl_total", "Seconds that leases were granted for.", 1, 24);
-    public final LiveGauge leases = live("nightjar_lease_leases", "Leases that exist now.");
-
-    public final LiveGauge authRevision = live("etcd_debugging_auth_revision", "The revision of users and roles.");
+    final CallbackMetric leasesGranted =
+            registry.callbackCounter("etcd_debugging_lease_granted_total", "Leases granted.");
+    final CallbackMetric leasesRevoked =
+            registry.callbackCounter("etcd_debugging_lease_revoked_total", "Leases revoked.");
+    final CallbackMetric leasesExpired = registry.callbackCounter(
+            "etcd_debugging_server_lease_expired_total", "Expired leases revoked by this member.");
+    final Counter leasesRenewed =
+            registry.counter("etcd_debugging_lease_renewed_total", "Lease renewals served by this member.");
+    final Histogram leaseTtl =
+            registry.histogram("etcd_debugging_lease_ttl_total", "TTLs of granted leases in seconds.", 1, 24);
+    final CallbackMetric leases = registry.callbackGauge("nightjar_lease_leases", "Live leases.");
 
     // Watches
 
-    public final LiveGauge watchStreams = live("etcd_debugging_mvcc_watch_stream_total", "Open watch streams.");
-    public final LiveGauge watchers = live("etcd_debugging_mvcc_watcher_total", "Watchers.");
-    public final LiveGauge slowWatchers =
-            live("etcd_debugging_mvcc_slow_watcher_total", "Watchers that are behind the newest revision.");
-    public final LiveCounter events = read("etcd_debugging_mvcc_events_total", "Events sent to watchers.");
-    public final LiveGauge pendingEvents = live("etcd_debugging_mvcc_pending_events_total", PENDING_EVENTS);
-    public final LiveGauges watcherStates = live(
+    final CallbackMetric watchStreams =
+            registry.callbackGauge("etcd_debugging_mvcc_watch_stream_total", "Open watch streams.");
+    final CallbackMetric watchers = registry.callbackGauge("etcd_debugging_mvcc_watcher_total", "Watchers.");
+    final CallbackMetric slowWatchers =
+            registry.callbackGauge("etcd_debugging_mvcc_slow_watcher_total", "Unsynced and victim watchers.");
+    final CallbackMetric events =
+            registry.callbackCounter("etcd_debugging_mvcc_events_total", "Events sent to watchers.");
+    final CallbackMetric watcherStates = registry.callbackGauge(
             "nightjar_watch_watchers",
-            "Watchers: synced, unsynced (being caught up), or victims of a client that does not read.",
+            "Watchers by state: synced, unsynced (catching up) or victim (blocked by a slow client).",
             "state");
-    public final LiveGauges watchLag = live(
+    final CallbackMetric watchLag = registry.callbackGauge(
             "nightjar_watch_lag_revisions",
-            "Revisions that watchers are behind, over those that are not synced: median, 99th percentile, greatest.",
+            "Lag of unsynced and victim watchers: median, 99th percentile and maximum.",
             "quantile");
-    public final LiveGauge watchQueuedBytes =
-            live("nightjar_watch_queued_bytes", "Bytes written to watch streams that clients have not taken yet.");
-    public final LiveGauge stalledStreams = live(
+    final CallbackMetric watchQueuedBytes =
+            registry.callbackGauge("nightjar_watch_queued_bytes", "Bytes queued on watch streams.");
+    final CallbackMetric stalledStreams = registry.callbackGauge(
             "nightjar_watch_stalled_streams",
-            "Watch streams that have taken nothing for half a minute while events wait for them.");
-    public final CounterDataPoint watchBytesSent =
-            counter("nightjar_watch_sent_bytes_total", "Bytes of watch responses.");
-    public final LiveCounter catchUpScans =
-            read("nightjar_watch_catch_up_scans_total", "Scans of the history for watchers that lag.");
-    public final LiveCounter catchUpChanges =
-            read("nightjar_watch_catch_up_changes_total", "Changes that those scans looked at.");
+            "Watch streams with pending events that have not been read for 30 seconds.");
+    final Counter watchBytesSent =
+            registry.counter("nightjar_watch_sent_bytes_total", "Bytes of watch responses sent.");
+    final CallbackMetric catchUpScans =
+            registry.callbackCounter("nightjar_watch_catch_up_scans_total", "History scans for unsynced watchers.");
+    final CallbackMetric catchUpChanges =
+            registry.callbackCounter("nightjar_watch_catch_up_changes_total", "Changes read by catch-up scans.");
 
-    // Clients
+    // Client requests
 
-    public final CounterDataPoint clientBytesSent =
-            counter("etcd_network_client_grpc_sent_bytes_total", "Bytes of messages sent to clients.");
-    public final CounterDataPoint clientBytesReceived =
-            counter("etcd_network_client_grpc_received_bytes_total", "Bytes of messages received from clients.");
-
-    // Other members
-
-    public final NetworkMetrics network = new NetworkMetrics(this);
-
-    // Scrapes
-
-    public final GaugeDataPoint scrapesInFlight = Gauge.builder()
-            .withoutExemplars()
-            .name("promhttp_metric_handler_requests_in_flight")
-            .help("Scrapes that are being served.")
-            .register(registry);
-
-    // With labels
-
-    private final Counter scrapes =
-            labelled("promhttp_metric_handler_requests_total", "Scrapes by HTTP status code.", "code");
-    private final Histogram requestDuration = labelled(
-            "etcd_server_request_duration_seconds", "Time from request to result.", 0.001, 14, "success", "type");
-    private final Histogram applyDuration = labelled(
-            "etcd_server_apply_duration_seconds", "Time to apply a command.", 0.0001, 20, "op", "success", "version");
-    private final Histogram rangeDuration =
-            labelled("etcd_server_range_duration_seconds", "Time of one range read.", 0.0001, 20, "success");
-    private final Counter clientRequests =
-            labelled("etcd_server_client_requests_total", "Calls that were accepted.", "client_api_version", "type");
-    private final Counter streamFailures = labelled(
+    final Counter clientBytesSent =
+            registry.counter("etcd_network_client_grpc_sent_bytes_total", "Bytes of messages sent to clients.");
+    final Counter clientBytesReceived = registry.counter(
+            "etcd_network_client_grpc_received_bytes_total", "Bytes of messages received from clients.");
+    final Counter streamFailures = registry.counter(
             "etcd_network_server_stream_failures_total",
-            "Streams ended for want of a response (send) or because of a request that cannot be read (receive).",
+            "Streams that failed while sending a response or receiving a request.",
             "API",
             "Type");
-    private final Gauge serverId = gauge("etcd_server_id", "This member's id; always 1.", "server_id");
-    private final Gauge serverVersion = gauge("etcd_server_version", "Version; always 1.", "server_version");
-    private final Gauge features = gauge(
-            "etcd_server_feature_enabled", "1 if what the name stands for is switched on, else 0.", "name", "stage");
-    private final Counter promotionFailures = labelled(
-            "etcd_server_learner_promote_failures", "Promotions that this member has refused, by the error.", "Reason");
-    private final Gauge goVersion =
-            gauge("etcd_server_go_version", "What the program runs on; always 1.", "server_go_version");
-    public final LiveLabel clusterVersion = new LiveLabel(
-            registry, "etcd_cluster_version", "1 for the cluster's version, 0 for earlier ones.", "cluster_version");
-    private final Gauge healthCheck =
-            gauge("etcd_server_healthcheck", "1 if the check passed when it last ran, else 0.", "name", "type");
-    private final Counter healthChecks =
-            labelled("etcd_server_healthchecks_total", "Runs of a check.", "name", "status", "type");
-
-    final LiveCounters grpcStarted = read("grpc_server_started_total", "Calls that began.", GrpcMetrics.LABELS);
-    final LiveCounters grpcHandled =
-            read("grpc_server_handled_total", "Calls that ended, by status code.", GrpcMetrics.LABELS_AND_CODE);
-    final LiveCounters grpcReceived =
-            read("grpc_server_msg_received_total", "Messages received from clients.", GrpcMetrics.LABELS);
-    final LiveCounters grpcSent = read("grpc_server_msg_sent_total", "Messages sent to clients.", GrpcMetrics.LABELS);
-
-    private volatile Runnable preparation = () -> {};
-    private final ConcurrentHashMap<String, ClientRequests> requestsByVersion = new ConcurrentHashMap<>();
+    final Histogram requestDuration = registry.histogram(
+            "etcd_server_request_duration_seconds", "Request latency.", 0.001, 14, "success", "type");
+    final Histogram applyDuration = registry.histogram(
+            "etcd_server_apply_duration_seconds", "Apply latency.", 0.0001, 20, "op", "success", "version");
+    final Histogram rangeDuration =
+            registry.histogram("etcd_server_range_duration_seconds", "Range read latency.", 0.0001, 20, "success");
+    public final CallbackMetric requestBudgetUsed = registry.callbackGauge(
+            "nightjar_request_budget_used_bytes", "Memory reserved for client connections, calls and requests.");
+    public final CallbackMetric requestBudgetLimit = registry.callbackGauge(
+            "nightjar_request_budget_limit_bytes", "Memory limit for client connections, calls and requests.");
+    public final CallbackMetric requestBudgetRejections = registry.callbackCounter(
+            "nightjar_request_budget_rejections_total",
+            "Connections, calls and requests rejected or evicted because the memory limit was reached.");
+    private final Counter clientRequests = registry.counter(
+            "etcd_server_client_requests_total", "Accepted calls by client version.", "client_api_version", "type");
+    private final Map<String, ClientRequests> requestsByVersion = new ConcurrentHashMap<>();
     private final ClientRequests unknownVersion = new ClientRequests("unknown");
 
+    // Peers; the label values are member IDs
+
+    final Counter peerBytesSent =
+            registry.counter("etcd_network_peer_sent_bytes_total", "Bytes of messages sent to a peer.", "To");
+    final Counter peerBytesReceived = registry.counter(
+            "etcd_network_peer_received_bytes_total", "Bytes of messages received from a peer.", "From");
+    final Counter peerSendFailures = registry.counter(
+            "etcd_network_peer_sent_failures_total", "Requests to a peer that were not sent or got no response.", "To");
+    final Counter peerReceiveFailures = registry.counter(
+            "etcd_network_peer_received_failures_total", "Rejected or malformed messages from a peer.", "From");
+    final Counter peerDisconnects =
+            registry.counter("etcd_network_disconnected_peers_total", "Lost peer connections.", "Local", "Remote");
+    final Histogram peerRoundTrip = registry.histogram(
+            "etcd_network_peer_round_trip_time_seconds", "Round-trip time of pings to a peer.", 0.0001, 16, "To");
+    final SetGauge knownPeers = registry.setGauge(
+            "etcd_network_known_peers", "1 for each cluster member, including this one.", "Local", "Remote");
+    final SetGauge activePeers =
+            registry.setGauge("etcd_network_active_peers", "1 for each connected peer.", "Local", "Remote");
+    final SnapshotTransfers snapshotSends = snapshotTransfers("send", "To");
+    final SnapshotTransfers snapshotReceives = snapshotTransfers("receive", "From");
+
+    // HTTP endpoints
+
+    public final Counter healthSuccess = registry.counter("etcd_server_health_success", "Successful /health checks.");
+    public final Counter healthFailures = registry.counter("etcd_server_health_failures", "Failed /health checks.");
+    public final Gauge scrapesInFlight =
+            registry.gauge("promhttp_metric_handler_requests_in_flight", "Scrapes in progress.");
+    private final Counter scrapes =
+            registry.counter("promhttp_metric_handler_requests_total", "Scrapes by HTTP status code.", "code");
+    private final Gauge healthCheck = registry.gauge(
+            "etcd_server_healthcheck", "1 if the last run of the check passed, otherwise 0.", "name", "type");
+    private final Counter healthChecks = registry.counter(
+            "etcd_server_healthchecks_total", "Health check runs by result.", "name", "status", "type");
+
+    private volatile Runnable beforeScrape = () -> {};
+
     public Metrics() {
-        serverVersion.labelValues(Version.ETCD).set(1);
-        goVersion.labelValues("java" + Runtime.version().feature()).set(1);
-        for (String code : new String[] {"200", "500", "503"}) {
+        registry.gauge("etcd_server_version", "The etcd version as a label; always 1.", "server_version")
+                .labelValues(Version.ETCD)
+                .set(1);
+        for (String code : List.of("200", "500", "503")) {
             scrapes.initLabelValues(code);
         }
-        labels.put("etcd_cluster_version", List.of("cluster_version"));
-        compactRevision.follow(() -> -1);
-        new RuntimeMetrics(registry).register();
-        ForeignMetrics.register(registry);
+        compactRevision.bind(() -> -1);
+        RuntimeMetrics.register(registry);
+        PlaceholderMetrics.register(registry);
     }
 
-    /** Has something done before each scrape, by the thread that makes it; it may take some tenths of a second. */
-    public void prepareWith(Runnable preparation) {
-        this.preparation = preparation;
-    }
-
-    /** All of it, as Prometheus text of type {@link #CONTENT_TYPE}. Asks every source, so not on an event loop. */
+    /** Returns all metrics in the Prometheus text format. May block, so it must not be called on an event loop. */
     public String text() {
-        preparation.run();
+        beforeScrape.run();
         return MetricsText.write(registry.scrape());
     }
 
-    /** Nanoseconds as a histogram takes them. */
-    public static double seconds(long nanos) {
-        return nanos / 1e9;
+    /** Sets a task that runs on the scraping thread before each scrape. It may block briefly. */
+    void beforeScrape(Runnable task) {
+        beforeScrape = task;
     }
 
-    /** The series of one kind of request: {@code Put}, {@code Range}, …. To be kept. */
-    public DistributionDataPoint requestDuration(String type, boolean success) {
-        return requestDuration.labelValues(Boolean.toString(success), type);
-    }
-
-    /** The series of one kind of command. To be kept. */
-    public DistributionDataPoint applyDuration(String op, boolean success) {
-        return applyDuration.labelValues(op, Boolean.toString(success), "v3");
-    }
-
-    /** The series of failures of one API's streams; {@code type} is send or receive. To be kept. */
-    public CounterDataPoint streamFailures(String api, String type) {
-        return streamFailures.labelValues(api, type);
-    }
-
-    /** The series of range reads. To be kept. */
-    public DistributionDataPoint rangeDuration(boolean success) {
-        return rangeDuration.labelValues(Boolean.toString(success));
-    }
-
-    /** Counts one accepted call; {@code apiVersion} is what the client said in its headers. */
-    public void clientRequest(boolean stream, @Nullable String apiVersion) {
+    /** Counts an accepted call under the API version from the client's metadata. */
+    public void recordClientRequest(boolean stream, @Nullable String apiVersion) {
         ClientRequests requests = unknownVersion;
         if (apiVersion != null && apiVersion.length() <= MAX_CLIENT_VERSION_LENGTH) {
             ClientRequests known = requestsByVersion.get(apiVersion);
@@ -331,46 +296,39 @@ public final class Metrics extends MetricFamilies {
         (stream ? requests.stream : requests.unary).inc();
     }
 
-    /** Tells which member this is; the id's text form. */
-    public void serverId(String id) {
-        serverId.labelValues(id).set(1);
-    }
-
-    /** Counts a promotion that a client was refused. */
-    public void promotionFailed(String error) {
-        promotionFailures.labelValues(error).inc();
-    }
-
-    /** Tells whether a feature is on; {@code stage} is that of etcd: ALPHA, BETA, or empty once there is no doubt. */
-    public void feature(String name, String stage, boolean on) {
-        features.labelValues(name, stage).set(on ? 1 : 0);
-    }
-
-    /** The time that calls take, by method; there only once this is asked for, as few want so many series. */
-    Histogram handlingSeconds() {
-        String name = "grpc_server_handling_seconds";
-        labels.put(name, List.of(GrpcMetrics.LABELS));
-        return Histogram.builder()
-                .withoutExemplars()
-                .name(name)
-                .help("Time from the beginning of a call to its end. Only with `--metrics=extensive`.")
-                .classicOnly()
-                .labelNames(GrpcMetrics.LABELS)
-                .register(registry);
-    }
-
-    /** Counts one run of a check of {@code livez} or {@code readyz}. */
-    public void healthCheck(String type, String name, boolean passed) {
+    /** Records the result of one check; {@code type} is {@code livez} or {@code readyz}. */
+    public void recordHealthCheck(String type, String name, boolean passed) {
         healthCheck.labelValues(name, type).set(passed ? 1 : 0);
         healthChecks.labelValues(name, passed ? "success" : "error", type).inc();
     }
 
-    /** Counts one answered scrape. */
-    public void scraped(int status) {
-        scrapes.labelValues(Integer.toString(status)).inc();
+    public void recordScrape(int httpStatus) {
+        scrapes.labelValues(Integer.toString(httpStatus)).inc();
     }
 
-    /** The two series of one client version. */
+    static double seconds(long nanos) {
+        return nanos / 1e9;
+    }
+
+    private SnapshotTransfers snapshotTransfers(String direction, String label) {
+        String prefix = "etcd_network_snapshot_" + direction + "_";
+        String operations = "snapshot " + direction + "s";
+        return new SnapshotTransfers(
+                registry.counter(prefix + "success", "Successful " + operations + ".", label),
+                registry.counter(prefix + "failures", "Failed " + operations + ".", label),
+                registry.gauge(prefix + "inflights_total", "In-flight " + operations + ".", label),
+                registry.histogram(
+                        prefix + "total_duration_seconds",
+                        "Duration of successful " + operations + ".",
+                        0.1,
+                        10,
+                        label));
+    }
+
+    /** The metrics of Raft snapshot transfers in one direction. */
+    record SnapshotTransfers(Counter successes, Counter failures, Gauge inFlight, Histogram duration) {}
+
+    /** The series of one client version. */
     private final class ClientRequests {
         final CounterDataPoint unary;
         final CounterDataPoint stream;

@@ -13,6 +13,7 @@ import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshot;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 import io.prometheus.metrics.model.snapshots.SummarySnapshot;
+import java.math.BigDecimal;
 import java.util.Comparator;
 import org.jspecify.annotations.Nullable;
 
@@ -23,7 +24,6 @@ import org.jspecify.annotations.Nullable;
  * such counters ({@code etcd_server_health_success}).
  */
 final class MetricsText {
-    static final String CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
     private MetricsText() {}
 
@@ -71,7 +71,7 @@ final class MetricsText {
         for (int i = 0; i < buckets.size(); i++) {
             below += (double) buckets.getCount(i);
             StringBuilder bound = new StringBuilder();
-            GoFloat.append(bound, buckets.getUpperBound(i));
+            appendFloat(bound, buckets.getUpperBound(i));
             sample(out, name + "_bucket", point.getLabels(), bound.toString(), below);
         }
         sumAndCount(out, name, point, point.getSum(), below);
@@ -99,7 +99,8 @@ final class MetricsText {
         char next = '{';
         for (int i = 0; i < labels.size(); i++) {
             out.append(next).append(labels.getName(i)).append("=\"");
-            quoted(out, labels.getValue(i));
+            appendEscaped(out, labels.getValue(i));
+            out.append('"');
             next = ',';
         }
         if (bound != null) {
@@ -110,24 +111,48 @@ final class MetricsText {
             out.append('}');
         }
         out.append(' ');
-        GoFloat.append(out, value);
+        appendFloat(out, value);
         out.append('\n');
     }
 
-    private static void quoted(StringBuilder out, String text) {
-        if (text.indexOf('\\') < 0 && text.indexOf('"') < 0 && text.indexOf('\n') < 0) {
-            out.append(text).append('"');
+    private static void appendEscaped(StringBuilder out, String labelValue) {
+        out.append(labelValue.replace("\\", "\\\\").replace("\"", "\\\"").replace("\n", "\\n"));
+    }
+
+    /**
+     * Formats a number like Go's {@code strconv.FormatFloat(f, 'g', -1, 64)}: {@code 2}, {@code 0.001},
+     * {@code 2.5e+09}.
+     */
+    static void appendFloat(StringBuilder out, double number) {
+        if (Double.isNaN(number)) {
+            out.append("NaN");
+        } else if (Double.isInfinite(number)) {
+            out.append(number > 0 ? "+Inf" : "-Inf");
+        } else if (number == 0) {
+            out.append('0');
+        } else if (number == (int) number && Math.abs(number) < 1_000_000) {
+            out.append((int) number);
+        } else {
+            appendDecimal(out, new BigDecimal(Double.toString(number)).stripTrailingZeros());
+        }
+    }
+
+    /** Below 1e-4 and from 1e6 on with an exponent. */
+    private static void appendDecimal(StringBuilder out, BigDecimal number) {
+        int exponent = number.precision() - number.scale() - 1;
+        if (exponent >= -4 && exponent < 6) {
+            out.append(number.toPlainString());
             return;
         }
-        for (int i = 0; i < text.length(); i++) {
-            char c = text.charAt(i);
-            switch (c) {
-                case '\\' -> out.append("\\\\");
-                case '"' -> out.append("\\\"");
-                case '\n' -> out.append("\\n");
-                default -> out.append(c);
-            }
+        String digits = number.unscaledValue().abs().toString();
+        out.append(number.signum() < 0 ? "-" : "").append(digits.charAt(0));
+        if (digits.length() > 1) {
+            out.append('.').append(digits, 1, digits.length());
         }
-        out.append('"');
+        out.append('e').append(exponent < 0 ? '-' : '+');
+        if (Math.abs(exponent) < 10) {
+            out.append('0');
+        }
+        out.append(Math.abs(exponent));
     }
 }

@@ -5,23 +5,31 @@
 package dev.nightjar.server.trace;
 
 import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.rpc.ForwardingCall;
+import dev.nightjar.server.rpc.UnaryCall.TracedCall;
+import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
+import io.grpc.Status;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.opentelemetry.api.common.AttributeKey;
 import io.opentelemetry.api.common.Attributes;
 import io.opentelemetry.api.common.AttributesBuilder;
 import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.api.trace.SpanKind;
+import io.opentelemetry.api.trace.StatusCode;
 import io.opentelemetry.api.trace.Tracer;
 import io.opentelemetry.api.trace.propagation.W3CTraceContextPropagator;
 import io.opentelemetry.context.Context;
+import io.opentelemetry.context.propagation.TextMapGetter;
 import io.opentelemetry.exporter.otlp.trace.OtlpGrpcSpanExporter;
 import io.opentelemetry.sdk.resources.Resource;
 import io.opentelemetry.sdk.trace.SdkTracerProvider;
 import io.opentelemetry.sdk.trace.export.BatchSpanProcessor;
 import io.opentelemetry.sdk.trace.export.SpanExporter;
 import io.opentelemetry.sdk.trace.samplers.Sampler;
+import java.net.InetSocketAddress;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Makes a span of each call that is to be traced: because the caller traces it, as its metadata {@code traceparent}
@@ -96,5 +104,61 @@ public final class Tracing implements AutoCloseable {
     @Override
     public void close() {
         var _ = provider.shutdown().join(GOODBYE_SECONDS, TimeUnit.SECONDS);
+    }
+
+    /** Reads the caller's context from a call's metadata. Stateless. */
+    private enum HeaderGetter implements TextMapGetter<Http2Headers> {
+        INSTANCE;
+
+        @Override
+        public @Nullable String get(@Nullable Http2Headers headers, String key) {
+            CharSequence value = headers == null ? null : headers.get(key);
+            return value == null ? null : value.toString();
+        }
+    }
+
+    /**
+     * A call that is traced: passes everything on, and ends its span with the call. Owned by the call's loop; steps may
+     * be told of on other threads.
+     */
+    private static final class SpannedCall extends ForwardingCall implements TracedCall {
+        private final Span span;
+        private final Tracer tracer;
+
+        /** What to add to times of {@link System#nanoTime} for those of spans. */
+        private final long epochNanos = TimeUnit.MILLISECONDS.toNanos(System.currentTimeMillis()) - System.nanoTime();
+
+        SpannedCall(RawCall call, Span span, Tracer tracer) {
+            super(call);
+            this.span = span;
+            this.tracer = tracer;
+            if (call.remoteAddress() instanceof InetSocketAddress client) {
+                var _ = span.setAttribute("network.peer.address", client.getHostString())
+                        .setAttribute("network.peer.port", client.getPort());
+            }
+        }
+
+        /** Does nothing after the first time. */
+        @Override
+        protected void ended(Status status) {
+            if (span.isRecording()) {
+                var _ = span.setAttribute(
+                        "rpc.response.status_code", status.getCode().name());
+                if (!status.isOk()) {
+                    String text = status.getDescription();
+                    var _ = span.setStatus(StatusCode.ERROR, text == null ? "" : text);
+                }
+                span.end();
+            }
+        }
+
+        @Override
+        public void step(String name, long startNanos, long endNanos) {
+            tracer.spanBuilder(name)
+                    .setParent(Context.root().with(span))
+                    .setStartTimestamp(epochNanos + startNanos, TimeUnit.NANOSECONDS)
+                    .startSpan()
+                    .end(epochNanos + endNanos, TimeUnit.NANOSECONDS);
+        }
     }
 }

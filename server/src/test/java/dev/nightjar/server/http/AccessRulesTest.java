@@ -15,7 +15,7 @@ class AccessRulesTest {
     private static final String ORIGIN = "Access-Control-Allow-Origin";
 
     private static Answer ask(List<String> origins, List<String> hosts, Answer request) {
-        new AccessRules(origins, hosts, exchange -> HttpReply.text(200, "page").send(exchange)).handle(request);
+        new AccessRules(origins, hosts, exchange -> Response.text(200, "page").send(exchange)).handle(request);
         return request;
     }
 

@@ -19,7 +19,6 @@ import java.util.stream.Collectors;
 import jdk.jfr.Configuration;
 import jdk.jfr.Recording;
 import jdk.jfr.consumer.RecordingFile;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,13 +28,14 @@ class DebugPagesTest {
     @TempDir
     Path directory;
 
-    private static HttpHandler pages(@Nullable WatcherSource watchers) {
-        return Pages.of(new FakeHealth(), new Metrics(), Runnable::run, watchers);
+    private static HttpHandler pages(boolean enabled) {
+        return Pages.of(
+                new FakeHealth(), new Metrics(), Runnable::run, enabled ? _ -> new CompletableFuture<>() : null);
     }
 
     private static Answer get(String target) {
         Answer answer = new Answer("GET", target);
-        pages(_ -> CompletableFuture.completedFuture("")).handle(answer);
+        pages(true).handle(answer);
         return answer;
     }
 
@@ -48,7 +48,7 @@ class DebugPagesTest {
     @Test
     void profiles_are_there_only_where_they_are_wanted() {
         Answer answer = new Answer("GET", "/debug/pprof/");
-        pages(null).handle(answer);
+        pages(false).handle(answer);
         assertThat(answer.status()).isEqualTo(404);
         assertThat(get("/debug/pprof/").text()).contains("/debug/pprof/profile?seconds=30");
     }
@@ -62,7 +62,7 @@ class DebugPagesTest {
     @Test
     void who_asks_for_another_profile_is_told_where_to_look() {
         assertThat(get("/debug/pprof/allocs").status()).isEqualTo(404);
-        assertThat(get("/debug/pprof/allocs").text()).contains("jfr view allocation-by-site", "ask for profile");
+        assertThat(get("/debug/pprof/allocs").text()).contains("jfr view allocation-by-site", "/debug/pprof/profile");
         assertThat(get("/debug/pprof/nope").text()).isEqualTo("Unknown profile\n");
     }
 
@@ -76,7 +76,7 @@ class DebugPagesTest {
 
     @Test
     void one_recording_is_made_at_a_time_and_holds_no_secrets() throws Exception {
-        HttpHandler pages = pages(_ -> CompletableFuture.completedFuture(""));
+        HttpHandler pages = pages(true);
         CompletableFuture<byte[]> file = new CompletableFuture<>();
         Answer first = new Answer("GET", "/debug/pprof/profile?seconds=1", file::complete);
         // Somebody else records all there is, the environment among it.
@@ -86,7 +86,7 @@ class DebugPagesTest {
             Answer second = new Answer("GET", "/debug/pprof/profile?seconds=1");
             pages.handle(second);
             assertThat(second.status()).isEqualTo(503);
-            assertThat(second.text()).isEqualTo("a recording is under way\n");
+            assertThat(second.text()).isEqualTo("a recording is already in progress\n");
             while (!file.isDone()) {
                 Thread.onSpinWait(); // somebody has to work for there to be something to see
             }

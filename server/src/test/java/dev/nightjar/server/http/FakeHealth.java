@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.http;
 
+import dev.nightjar.server.node.Watchdog.StorageFault;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -44,7 +45,7 @@ final class FakeHealth implements HealthSource {
     }
 
     @Override
-    public @Nullable Fault storageFault() {
+    public @Nullable StorageFault storageFault() {
         return null;
     }
 
@@ -66,10 +67,5 @@ final class FakeHealth implements HealthSource {
     @Override
     public CompletableFuture<@Nullable String> linearizableRead() {
         return gate.thenApply(_ -> linearizableError);
-    }
-
-    @Override
-    public @Nullable String clusterVersion() {
-        return clusterVersion;
     }
 }

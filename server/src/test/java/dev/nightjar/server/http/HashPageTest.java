@@ -20,7 +20,7 @@ class HashPageTest {
             "cdf818194e3a8c32",
             () -> 9,
             HashPageTest::hash,
-            exchange -> HttpReply.text(200, "another page").send(exchange));
+            exchange -> Response.text(200, "another page").send(exchange));
 
     private static CompletableFuture<KvHash> hash(long revision) {
         if (revision == 1) {
@@ -34,7 +34,7 @@ class HashPageTest {
     @ParameterizedTest
     @CsvSource({"3, 3", "0, 9"})
     void the_hash_up_to_a_revision_is_told(long asked, long revision) {
-        HttpReply reply =
+        Response reply =
                 page.answer(asked == 0 ? "{}" : "{\"revision\":" + asked + "}").join();
         assertThat(reply.status()).isEqualTo(200);
         assertThat(new String(reply.body(), StandardCharsets.UTF_8))
@@ -54,7 +54,7 @@ class HashPageTest {
                 "~~, error unmarshalling request"
             })
     void what_cannot_be_told_is_refused_with_the_reason(String question, String reason) {
-        HttpReply reply = page.answer(question).join();
+        Response reply = page.answer(question).join();
         assertThat(reply.status()).isEqualTo(400);
         assertThat(new String(reply.body(), StandardCharsets.UTF_8)).isEqualTo(reason + "\n");
     }

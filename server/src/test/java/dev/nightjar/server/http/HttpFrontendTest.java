@@ -197,13 +197,13 @@ class HttpFrontendTest {
                 "'gzip;q=0.0'; false"
             })
     void the_list_of_encodings_is_read(String accepted, boolean gzip) {
-        assertThat(MetricsPage.acceptsGzip(accepted)).isEqualTo(gzip);
-        assertThat(MetricsPage.acceptsGzip("xgzip, *")).isFalse();
+        assertThat(MonitoringHandler.acceptsGzip(accepted)).isEqualTo(gzip);
+        assertThat(MonitoringHandler.acceptsGzip("xgzip, *")).isFalse();
     }
 
     @Test
     void a_source_that_fails_is_an_answer_too() {
-        metrics.watchers.follow(() -> {
+        metrics.lastScrub.bind(() -> {
             throw new IllegalStateException("gone");
         });
 

@@ -4,22 +4,32 @@
  */
 package dev.nightjar.server.http;
 
+import dev.nightjar.core.watch.stats.WatchSurvey;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.wire.HttpHandler;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
-/** All that answers at the client port, put together as a server does it. Stateless. */
+/** Assembles the client listener's handlers as the server does. */
 final class Pages {
+
     private static final List<String> ANY = List.of("*");
 
     private Pages() {}
 
-    static HttpHandler of(FakeHealth health, Metrics metrics, Executor executor, @Nullable WatcherSource watchers) {
-        MonitoringPages monitoring = new MonitoringPages(health, metrics, executor);
-        DebugPages debug = new DebugPages(() -> Map.of("answer", 42), watchers, executor);
-        return new AccessRules(ANY, ANY, new HttpFrontend(health::clusterVersion, monitoring, debug, null));
+    /** @param watchStats null to disable the debug endpoints */
+    static HttpHandler of(
+            FakeHealth health,
+            Metrics metrics,
+            Executor executor,
+            @Nullable IntFunction<CompletableFuture<WatchSurvey>> watchStats) {
+        MonitoringHandler monitoring = new MonitoringHandler(health, metrics, executor);
+        WatchersHandler watchers = watchStats == null ? null : new WatchersHandler(watchStats, executor);
+        DebugHandler debug = new DebugHandler(() -> Map.of("answer", 42), watchers, executor);
+        return new AccessRules(ANY, ANY, new ClientHandler(() -> health.clusterVersion, monitoring, debug, null));
     }
 }

@@ -6,6 +6,7 @@ package dev.nightjar.server.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.watch.stats.WatchSurvey;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.wire.HttpHandler;
 import java.util.ArrayList;
@@ -19,10 +20,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** {@code /debug/watchers}, and who may see it. */
 class WatchersPageTest {
     private final List<Integer> asked = new ArrayList<>();
-    private final List<CompletableFuture<String>> texts = new ArrayList<>();
+    private final List<CompletableFuture<WatchSurvey>> texts = new ArrayList<>();
     private final HttpHandler frontend = Pages.of(new FakeHealth(), new Metrics(), Runnable::run, this::watchers);
 
-    private CompletableFuture<String> watchers(int most) {
+    private CompletableFuture<WatchSurvey> watchers(int most) {
         asked.add(most);
         texts.add(new CompletableFuture<>());
         return texts.getLast();
@@ -38,13 +39,15 @@ class WatchersPageTest {
     void the_listing_comes_when_it_is_made() {
         Answer answer = get("/debug/watchers");
         assertThat(answer.sent()).isFalse();
-        texts.getFirst().complete("{}\n");
+        texts.getFirst().complete(WatchSurvey.NONE);
 
         assertThat(answer.status()).isEqualTo(200);
         assertThat(answer.contentType()).isEqualTo("application/json");
-        assertThat(answer.text()).isEqualTo("{}\n");
+        assertThat(answer.text())
+                .isEqualTo("{\"revision\":0,\"totals\":{\"streams\":0,\"watchers\":0,\"unsynced\":0,\"victims\":0,"
+                        + "\"queued_bytes\":0},\"streams\":[],\"watchers\":[]}\n");
         assertThat(answer.headers()).as("no page of another origin may read it").isEmpty();
-        assertThat(asked).containsExactly(WatchersPage.DEFAULT_LIMIT);
+        assertThat(asked).containsExactly(WatchersHandler.DEFAULT_LIMIT);
     }
 
     @Test
@@ -65,7 +68,7 @@ class WatchersPageTest {
 
     @Test
     void a_few_are_made_at_a_time_and_others_refused() {
-        for (int i = 0; i < WatchersPage.AT_ONCE; i++) {
+        for (int i = 0; i < WatchersHandler.MAX_CONCURRENT_REQUESTS; i++) {
             get("/debug/watchers");
         }
         assertThat(get("/debug/watchers").status()).isEqualTo(503);

@@ -37,16 +37,16 @@ class GoFloatTest {
     })
     void a_number_is_written_as_go_does(double number, String text) {
         StringBuilder out = new StringBuilder();
-        GoFloat.append(out, number);
+        MetricsText.appendFloat(out, number);
         assertThat(out).hasToString(text);
     }
 
     @Test
     void what_is_no_number_has_a_name() {
         StringBuilder out = new StringBuilder();
-        GoFloat.append(out, Double.NaN);
-        GoFloat.append(out, Double.POSITIVE_INFINITY);
-        GoFloat.append(out, Double.NEGATIVE_INFINITY);
+        MetricsText.appendFloat(out, Double.NaN);
+        MetricsText.appendFloat(out, Double.POSITIVE_INFINITY);
+        MetricsText.appendFloat(out, Double.NEGATIVE_INFINITY);
         assertThat(out).hasToString("NaN+Inf-Inf");
     }
 }

@@ -14,8 +14,9 @@ import io.prometheus.metrics.model.snapshots.SummarySnapshot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 /** Keeps the page and the metrics equal. With {@code -Dnightjar.write.docs=true} it writes the page instead. */
@@ -34,37 +35,34 @@ class MetricsPageTest {
 
     private static String page() {
         StringBuilder out = new StringBuilder("""
-                # Metrics
+            # Metrics
 
-                <!-- Made from server/observe/Metrics by MetricsPageTest; change it there. -->
+            <!-- Generated from server/metrics by MetricsPageTest. Do not edit. -->
 
-                `/metrics` gives them in Prometheus' text format; [monitoring](../operating/monitoring.md) says which
-                matter. Names, types and buckets are etcd's, so dashboards and alert rules made for etcd work. Families
-                named `go_…` are there because such dashboards expect them: they show the JVM's figure where it has one,
-                else 0. `etcd_debugging_…` may change between releases.
+            `/metrics` serves the following metrics in the Prometheus text format. See
+            [monitoring](../operating/monitoring.md) for the ones to alert on.
 
-                | Name | Type | Labels | Meaning |
-                |---|---|---|---|
-                """);
+            - `etcd_*` and `grpc_*` have etcd's names, types and buckets, so etcd's dashboards and alert rules work unchanged.
+              `etcd_debugging_*` may change between releases.
+            - `go_*` report the equivalent JVM statistic, or a constant if there is none.
+            - `nightjar_*` do not exist in etcd.
+
+            | Name | Type | Labels | Description |
+            |---|---|---|---|
+            """);
         Metrics metrics = new Metrics();
         new GrpcMetrics(metrics, List.of(), true);
-        metrics.families().stream()
-                .sorted(Comparator.comparing(family -> family.getMetadata().getOriginalName()))
-                .forEach(family -> out.append("| `%s` | %s | %s | %s |\n"
-                        .formatted(
-                                family.getMetadata().getOriginalName(),
-                                type(family),
-                                String.join(", ", labels(metrics, family)),
-                                family.getMetadata().getHelp())));
+        Map<String, MetricSnapshot> families = new TreeMap<>();
+        metrics.registry
+                .scrape()
+                .forEach(family -> families.put(family.getMetadata().getOriginalName(), family));
+        families.forEach((name, family) -> out.append("| `%s` | %s | %s | %s |\n"
+                .formatted(
+                        name,
+                        type(family),
+                        String.join(", ", metrics.registry.labelNames(name)),
+                        family.getMetadata().getHelp())));
         return out.toString();
-    }
-
-    private static List<String> labels(Metrics metrics, MetricSnapshot family) {
-        return family.getDataPoints().isEmpty()
-                ? metrics.labels(family.getMetadata().getOriginalName())
-                : family.getDataPoints().getFirst().getLabels().stream()
-                        .map(label -> label.getName())
-                        .toList();
     }
 
     private static String type(MetricSnapshot family) {

@@ -10,7 +10,9 @@ import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.io.InputStream;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -22,8 +24,8 @@ class MetricsTest {
 
     @Test
     void names_and_types_are_etcds_even_where_they_break_the_rules() {
-        metrics.watchers.follow(() -> 3);
-        metrics.proposalsCommitted.follow(() -> 7);
+        metrics.watchers.bind(() -> 3);
+        metrics.proposalsCommitted.bind(() -> 7);
         metrics.healthSuccess.inc();
 
         assertThat(text())
@@ -50,10 +52,10 @@ class MetricsTest {
 
     @Test
     void versions_are_told_from_the_start() {
-        metrics.serverId("8e9e05c52164694d");
-        metrics.clusterVersion.follow(() -> "3.6");
+        metrics.serverId.labelValues("8e9e05c52164694d").set(1);
+        metrics.clusterVersion.bind(() -> Set.of(List.of("3.6")));
         assertThat(text()).contains("etcd_cluster_version{cluster_version=\"3.6\"} 1");
-        metrics.clusterVersion.follow(() -> "3.7");
+        metrics.clusterVersion.bind(() -> Set.of(List.of("3.7")));
 
         assertThat(text())
                 .contains("etcd_server_version{server_version=\"3.7.3\"} 1")
@@ -66,7 +68,7 @@ class MetricsTest {
     @Test
     void what_other_layers_count_is_read_at_each_scrape() {
         AtomicLong puts = new AtomicLong(2);
-        metrics.puts.follow(puts::get);
+        metrics.puts.bind(puts::get);
 
         assertThat(text()).contains("etcd_mvcc_put_total 2");
         puts.set(2_147_483_648L);
@@ -82,7 +84,7 @@ class MetricsTest {
     void histograms_count_into_etcds_buckets() {
         metrics.walFsyncDuration.observe(Metrics.seconds(1_500_000));
         metrics.walFsyncDuration.observe(60);
-        metrics.requestDuration("Put", true).observe(0.01);
+        metrics.requestDuration.labelValues("true", "Put").observe(0.01);
 
         assertThat(text())
                 .contains(
@@ -158,10 +160,10 @@ class MetricsTest {
 
     @Test
     void client_versions_are_counted_apart_up_to_a_limit() {
-        metrics.clientRequest(false, "3.5");
-        metrics.clientRequest(true, null);
+        metrics.recordClientRequest(false, "3.5");
+        metrics.recordClientRequest(true, null);
         for (int i = 0; i < 2 * Metrics.MAX_CLIENT_VERSIONS; i++) {
-            metrics.clientRequest(false, "invented-" + i);
+            metrics.recordClientRequest(false, "invented-" + i);
         }
 
         assertThat(text())
@@ -174,7 +176,7 @@ class MetricsTest {
 
     @Test
     void an_overlong_client_version_counts_as_unknown() {
-        metrics.clientRequest(false, "9".repeat(60_000));
+        metrics.recordClientRequest(false, "9".repeat(60_000));
 
         assertThat(text())
                 .contains("etcd_server_client_requests_total{client_api_version=\"unknown\",type=\"unary\"} 1");
@@ -182,7 +184,7 @@ class MetricsTest {
 
     @Test
     void labels_are_quoted() {
-        metrics.healthCheck("livez", "a\"b\\c\nd", false);
+        metrics.recordHealthCheck("livez", "a\"b\\c\nd", false);
 
         assertThat(text())
                 .contains("etcd_server_healthcheck{name=\"a\\\"b\\\\c\\nd\",type=\"livez\"} 0")
@@ -217,7 +219,7 @@ class MetricsTest {
                 .orElseThrow();
     }
 
-    private java.util.stream.Stream<String> text() {
+    private Stream<String> text() {
         return metrics.text().lines();
     }
 

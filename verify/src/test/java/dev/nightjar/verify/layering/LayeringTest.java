@@ -123,6 +123,8 @@ class LayeringTest {
         "server, server.logging, server.config",
         "server, server.metrics, server.config server.logging server.node server.peer server.rpc",
         "server, server.http, server.config server.logging server.metrics server.node",
+        "server, server.listener, server.config server.gateway server.metrics server.node server.peer server.rpc"
+                + " server.security",
         "server, server.gateway, ''",
         "server, server.security, server.config server.logging",
         "server, server.peer, server.config server.logging",
@@ -221,7 +223,7 @@ class LayeringTest {
                         "dev.nightjar.core..",
                         "dev.nightjar.server..")
                 .and()
-                .doNotHaveSimpleName("ProfilePages")
+                .doNotHaveSimpleName("ProfileHandler")
                 .should()
                 .accessTargetWhere(describe("needs a scheduler of the JVM", LayeringTest::needsJvmScheduler))
                 .check(ALL);

@@ -1,0 +1,365 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server;
+
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.server.bootstrap.Bootstrap;
+import dev.nightjar.server.bootstrap.BootstrapException;
+import dev.nightjar.server.bootstrap.FirstStart;
+import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.FeatureGates;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.config.Version;
+import dev.nightjar.server.http.AccessRules;
+import dev.nightjar.server.http.ClientHandler;
+import dev.nightjar.server.http.DebugHandler;
+import dev.nightjar.server.http.HashPage;
+import dev.nightjar.server.http.MonitoringHandler;
+import dev.nightjar.server.http.NodeHealth;
+import dev.nightjar.server.http.PeerFrontend;
+import dev.nightjar.server.http.WatchersHandler;
+import dev.nightjar.server.integrity.CorruptionChecks;
+import dev.nightjar.server.integrity.Scrubber;
+import dev.nightjar.server.integrity.VersionKeeper;
+import dev.nightjar.server.listener.ClientListener;
+import dev.nightjar.server.listener.ClientServices;
+import dev.nightjar.server.listener.InFlightCalls;
+import dev.nightjar.server.listener.ListenUrls;
+import dev.nightjar.server.listener.ListenerTls;
+import dev.nightjar.server.listener.MemberAddresses;
+import dev.nightjar.server.listener.PeerListener;
+import dev.nightjar.server.metrics.ApplyMetrics;
+import dev.nightjar.server.metrics.GrpcMetrics;
+import dev.nightjar.server.metrics.LogMetrics;
+import dev.nightjar.server.metrics.MaintenanceMetrics;
+import dev.nightjar.server.metrics.Metrics;
+import dev.nightjar.server.metrics.NodeMetrics;
+import dev.nightjar.server.metrics.WatchMetrics;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.Node.NodeObservers;
+import dev.nightjar.server.node.NodeSettings;
+import dev.nightjar.server.node.datadir.Identity;
+import dev.nightjar.server.node.datadir.MemberInitializer;
+import dev.nightjar.server.node.datadir.MemberLostException;
+import dev.nightjar.server.node.datadir.MemberRemovedException;
+import dev.nightjar.server.node.datadir.UnusableFilesException;
+import dev.nightjar.server.node.maintenance.CompactionSettings;
+import dev.nightjar.server.peer.PeerConnections;
+import dev.nightjar.server.peer.PeerNetwork;
+import dev.nightjar.server.security.tls.TlsFilesException;
+import dev.nightjar.server.security.token.Tokens;
+import dev.nightjar.server.trace.Tracing;
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.HttpHandler;
+import dev.nightjar.wire.RawHandler;
+import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.server.WireServer;
+import dev.nightjar.wire.server.WireServer.ListenException;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Creates the components of a server in dependency order, and closes them in reverse order if a step fails. Used once,
+ * on the startup thread of {@link Lifecycle}.
+ */
+final class ServerStartup {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ServerStartup.class);
+
+    /** Interval for evicting expired tokens and reloading changed JWT keys. */
+    private static final Duration TOKEN_MAINTENANCE_INTERVAL = Duration.ofSeconds(1);
+
+    private final ServerConfig config;
+    private final Metrics metrics;
+    private final Surroundings environment;
+    private final Deque<Runnable> rollback = new ArrayDeque<>();
+
+    ServerStartup(ServerConfig config, Metrics metrics, Surroundings environment) {
+        this.config = config;
+        this.metrics = metrics;
+        this.environment = environment;
+    }
+
+    /** Blocks until the server serves clients. */
+    NightjarServer run() throws StartFailure {
+        try {
+            NightjarServer server = start();
+            rollback.clear();
+            return server;
+        } catch (BootstrapException
+                | ConfigException
+                | ListenException
+                | TlsFilesException
+                | UnusableFilesException e) {
+            throw new StartFailure(String.valueOf(e.getMessage()), e);
+        } finally {
+            if (!rollback.isEmpty()) {
+                Lifecycle.stop(() -> rollback.forEach(Runnable::run));
+            }
+        }
+    }
+
+    private NightjarServer start()
+            throws StartFailure, BootstrapException, ConfigException, ListenException, TlsFilesException,
+                    UnusableFilesException {
+        // Validate, and initialize the data directory of a new member.
+        ListenUrls.check(config);
+        Tokens tokens =
+                Tokens.open(config.client().auth(), SecureRandom::new, System::nanoTime, InstantSource.system());
+        Bootstrap bootstrap = bootstrap();
+        ListenerTls.preload(config);
+
+        // Start the node and connect it to its peers.
+        EventLoops loops = environment.loops().get();
+        rollback.push(loops::close);
+        MemberAddresses addresses =
+                new MemberAddresses(bootstrap.members(), config.peer().advertiseUrls());
+        PeerConnections connections =
+                PeerListener.newConnections(config, bootstrap.identity(), addresses, loops, metrics);
+        rollback.push(connections::close);
+        Node node = startNode(bootstrap, loops, connections, addresses, tokens);
+        PeerListener peers = servePeers(node, loops, connections);
+
+        // Serve metrics and health checks while waiting for a quorum.
+        NodeMetrics.bind(metrics, node, config.features());
+        InFlightCalls calls = new InFlightCalls(new GrpcMetrics(
+                metrics, ClientServices.methods(), config.monitoring().extensiveMetrics()));
+        MonitoringHandler monitoring = new MonitoringHandler(new NodeHealth(node), metrics, node.scrapes());
+        RequestBudget budget = ClientListener.newBudget(config, metrics);
+        WireServer metricsListener = ClientListener.openMetrics(config, loops, budget, monitoring);
+        rollback.push(metricsListener::stopListening);
+        publish(node, config.client().advertiseUrls());
+        addresses.connectWith(node.handshake());
+
+        // Serve clients.
+        Tracing tracing = startTracing();
+        ClientServices services = new ClientServices(
+                config,
+                node,
+                tokens,
+                metrics,
+                calls,
+                loops.all().getFirst(),
+                (method, handler) -> decorate(method, handler, tracing));
+        HttpHandler http = clientHandler(node, monitoring, services.gateway());
+        ClientListener clients = ClientListener.open(config, loops, budget, services, http);
+        defragmentIfWorthwhile(node);
+        NightjarServer server =
+                new NightjarServer(config, loops, node, connections, peers, clients, metricsListener, tracing);
+        rollback.clear();
+        rollback.push(server::abort);
+
+        // An advertised port 0 can be resolved only now that the client port is bound.
+        List<ServerUrl> advertised =
+                ListenUrls.resolveAdvertised(config.client().advertiseUrls(), server.clientUrls());
+        if (!advertised.equals(config.client().advertiseUrls())) {
+            publish(node, advertised);
+        }
+        return server;
+    }
+
+    private Bootstrap bootstrap() throws BootstrapException, UnusableFilesException {
+        ServerConfig.Member member = config.member();
+        Bootstrap bootstrap = FirstStart.learn(config);
+        if (bootstrap.voters().size() > 1) {
+            new MemberInitializer(member.dataDir(), member.walDir(), bootstrap.identity(), bootstrap.members())
+                    .bootstrap();
+        }
+        if (config.cluster().forceNew() && Identity.isIn(member.dataDir())) {
+            MemberInitializer.forceNewCluster(member.dataDir(), member.walDir());
+        }
+        return bootstrap;
+    }
+
+    private Node startNode(
+            Bootstrap bootstrap, EventLoops loops, PeerNetwork network, MemberAddresses addresses, Tokens tokens)
+            throws UnusableFilesException {
+        LogMetrics logMetrics = new LogMetrics(metrics);
+        NodeObservers observers = new NodeObservers(
+                logMetrics,
+                new WatchMetrics(metrics),
+                new MaintenanceMetrics(metrics, InstantSource.system()),
+                new ApplyMetrics(metrics, config.monitoring().slowApplyThreshold()),
+                tokens);
+        Node node = Node.start(
+                nodeSettings(bootstrap),
+                loops.all(),
+                environment.network().apply(bootstrap.identity().memberId(), network),
+                environment.disk(),
+                observers);
+        rollback.push(node::close);
+        addresses.follow(node.members(), node::needs);
+        // With --force-new-cluster, the former peers must not connect until they have been removed.
+        if (!config.cluster().forceNew() || !bootstrap.members().isEmpty()) {
+            addresses.connectWith(node.handshake());
+        }
+        node.every(TOKEN_MAINTENANCE_INTERVAL, tokens::maintain);
+
+        Scrubber scrubber = new Scrubber(node.store(), node.maintenanceThread(), InstantSource.system());
+        metrics.scrubbedBytes.bind(scrubber::scrubbedBytes);
+        metrics.scrubFailures.bind(scrubber::failedPasses);
+        metrics.lastScrub.bind(scrubber::lastPassSeconds);
+        scrubber.start(config.storage().scrubInterval());
+        logMetrics.onSnapshotRejected(scrubber::requestPass); // the follower may have found a corrupt file
+        return node;
+    }
+
+    private NodeSettings nodeSettings(Bootstrap bootstrap) {
+        Member member = Member.newBuilder()
+                .setName(config.member().name())
+                .addAllPeerURLs(ServerUrl.texts(config.peer().advertiseUrls()))
+                .addAllClientURLs(ServerUrl.texts(config.client().advertiseUrls()))
+                .build();
+        ServerConfig.Requests requests = config.requests();
+        WatchLimits.Stream stream = WatchLimits.Stream.DEFAULT;
+        WatchLimits watch = new WatchLimits(
+                WatchLimits.DEFAULT.historyBytes(),
+                WatchLimits.Turn.DEFAULT,
+                WatchLimits.CatchUp.DEFAULT,
+                WatchLimits.Revision.DEFAULT,
+                new WatchLimits.Stream(
+                        stream.watchersPerStream(),
+                        stream.watchersPerConnection(),
+                        stream.responseBytes(),
+                        requests.maxMessageBytes(),
+                        stream.canceledIds()),
+                requests.watchProgressNotifyInterval(),
+                config.maxThrottleDelay());
+        return new NodeSettings(
+                config.member().dataDir(),
+                config.member().walDir(),
+                bootstrap.identity(),
+                member,
+                bootstrap.voters(),
+                new NodeSettings.Timing(
+                        config.raft().heartbeatInterval(), config.raft().electionTimeout()),
+                config.storage().quotaBytes(),
+                config.raft().snapshotCount(),
+                watch,
+                config.storage().fsync(),
+                compaction(config.storage().compaction(), config.maxThrottleDelay()));
+    }
+
+    private static CompactionSettings compaction(ServerConfig.Compaction asked, Duration maxThrottleDelay) {
+        CompactionSettings.Mode mode = switch (asked.mode()) {
+            case PERIODIC -> CompactionSettings.Mode.PERIODIC;
+            case REVISION -> CompactionSettings.Mode.REVISION;
+        };
+        return new CompactionSettings(
+                mode, asked.retention(), asked.batchLimit(), asked.sleepInterval(), maxThrottleDelay);
+    }
+
+    /** Opens the peer listener and starts the version and corruption checks, which query the other members. */
+    private PeerListener servePeers(Node node, EventLoops loops, PeerConnections connections)
+            throws StartFailure, ConfigException, ListenException, TlsFilesException {
+        // Both register their request handlers on construction, which must precede the first peer request.
+        VersionKeeper versions = new VersionKeeper(node, Version.ETCD);
+        CorruptionChecks corruption = new CorruptionChecks(node);
+        String clusterId = Long.toHexString(node.identity().clusterId());
+        HttpHandler members = new PeerFrontend(
+                node.members()::all, clusterId, node.registries().version()::full);
+        HttpHandler http = new HashPage(clusterId, node.store()::publishedRevision, corruption::hash, members);
+        PeerListener listener = PeerListener.open(config, loops, http, connections);
+        rollback.push(listener::close);
+
+        ServerConfig.Checks checks = config.cluster().checks();
+        if (versions.isTooOld()) {
+            throw new StartFailure(versions.complaint());
+        }
+        versions.begin(checks.downgrade());
+        if (config.features().isOn(FeatureGates.INITIAL_CORRUPT_CHECK) && !corruption.passesAtStart()) {
+            String error = node.identity().memberId() + " found data inconsistency with peers";
+            LOG.atError().addKeyValue("error", error).log("checkInitialHashKV failed");
+            throw new StartFailure(error);
+        }
+        if (checks.corruption().isPositive()) {
+            corruption.compareAlways(checks.corruption());
+        }
+        if (config.features().isOn(FeatureGates.COMPACT_HASH_CHECK)) {
+            corruption.compareCompactions(checks.compactHash());
+        }
+        return listener;
+    }
+
+    /** Commits this member's name and client URLs, which blocks until there is a quorum. */
+    private static void publish(Node node, List<ServerUrl> clientUrls) throws StartFailure {
+        try {
+            CompletableFuture.anyOf(node.publishSelf(ServerUrl.texts(clientUrls)), node.stopped())
+                    .get();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new StartFailure("interrupted while waiting for a leader", e);
+        } catch (ExecutionException e) {
+            if (!node.stopped().isDone()) {
+                throw new StartFailure("cannot join the cluster: " + e.getMessage(), e);
+            }
+        }
+        // A stopping node also fails the proposal; report why it stopped instead.
+        if (node.stopped().isDone()) {
+            Throwable reason = node.stopped().join();
+            String message = String.valueOf(reason.getMessage());
+            boolean membershipError = reason instanceof MemberRemovedException || reason instanceof MemberLostException;
+            throw new StartFailure(membershipError ? message : "Raft failed during startup: " + message);
+        }
+    }
+
+    /** Returns null if tracing is disabled, in which case OpenTelemetry is never loaded. */
+    private @Nullable Tracing startTracing() {
+        if (!config.monitoring().tracing().enabled()) {
+            return null;
+        }
+        Tracing tracing = Tracing.start(config.monitoring().tracing());
+        rollback.push(tracing::close);
+        return tracing;
+    }
+
+    private RawHandler decorate(String method, RawHandler handler, @Nullable Tracing tracing) {
+        RawHandler intercepted = environment.interceptor().apply(method, handler);
+        return tracing == null ? intercepted : tracing.trace(method, intercepted);
+    }
+
+    private HttpHandler clientHandler(Node node, MonitoringHandler monitoring, @Nullable HttpHandler gateway) {
+        ServerConfig.Http http = config.http();
+        WatchersHandler watchers =
+                http.debugEndpoints() ? new WatchersHandler(node::surveyWatches, node.scrapes()) : null;
+        DebugHandler debug = new DebugHandler(() -> DebugHandler.variables(node), watchers, node.scrapes());
+        HttpHandler routes = new ClientHandler(node.registries().version()::full, monitoring, debug, gateway);
+        return new AccessRules(http.corsOrigins(), http.hosts(), routes);
+    }
+
+    /** Applies {@code --bootstrap-defrag-threshold-megabytes}. Unlike etcd, the member serves while it defragments. */
+    private void defragmentIfWorthwhile(Node node) {
+        long thresholdMegabytes = config.storage().defragThresholdMegabytes();
+        if (thresholdMegabytes == 0) {
+            return;
+        }
+        long sizeBytes = node.store().sizeBytes();
+        long inUseBytes = node.store().sizeInUseBytes();
+        if ((sizeBytes - inUseBytes) >> 20 < thresholdMegabytes) {
+            LOG.atInfo()
+                    .addKeyValue("current-db-size-bytes", sizeBytes)
+                    .addKeyValue("current-db-size-in-use-bytes", inUseBytes)
+                    .addKeyValue("bootstrap-defrag-threshold-megabytes", thresholdMegabytes)
+                    .log("Skipping defragmentation");
+            return;
+        }
+        node.defragment(error -> {
+            if (error != null) {
+                LOG.atWarn().addKeyValue("error", error.toString()).log("failed to defragment");
+            }
+        });
+    }
+}

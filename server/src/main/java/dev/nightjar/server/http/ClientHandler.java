@@ -1,0 +1,48 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.http;
+
+import dev.nightjar.wire.HttpExchange;
+import dev.nightjar.wire.HttpHandler;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Routes the HTTP requests of the client listeners. Called on event loops. */
+public final class ClientHandler implements HttpHandler {
+
+    private final Supplier<@Nullable String> clusterVersion;
+    private final MonitoringHandler monitoring;
+    private final DebugHandler debug;
+    private final @Nullable HttpHandler gateway;
+
+    /**
+     * @param clusterVersion supplies {@code major.minor.patch}, or null until the version has been decided
+     * @param gateway the JSON gateway, or null if it is disabled
+     */
+    public ClientHandler(
+            Supplier<@Nullable String> clusterVersion,
+            MonitoringHandler monitoring,
+            DebugHandler debug,
+            @Nullable HttpHandler gateway) {
+        this.clusterVersion = clusterVersion;
+        this.monitoring = monitoring;
+        this.debug = debug;
+        this.gateway = gateway;
+    }
+
+    @Override
+    public void handle(HttpExchange exchange) {
+        String path = exchange.path();
+        if (path.equals("/version")) {
+            Response.requireGet(exchange, Response.version(clusterVersion.get())::send);
+        } else if (path.startsWith("/debug/")) {
+            Response.requireGet(exchange, debug);
+        } else if (gateway != null && (path.startsWith("/v3/") || path.startsWith("/v3beta/"))) {
+            gateway.handle(exchange);
+        } else {
+            monitoring.handle(exchange);
+        }
+    }
+}

@@ -1,0 +1,171 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.listener;
+
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.metrics.Metrics;
+import dev.nightjar.server.metrics.RuntimeMetrics;
+import dev.nightjar.server.security.tls.TlsFilesException;
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.HttpHandler;
+import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.WireLimits;
+import dev.nightjar.wire.inprocess.InProcessChannel;
+import dev.nightjar.wire.server.WireServer;
+import dev.nightjar.wire.server.WireServer.ListenException;
+import java.net.SocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The entry points for clients: the gRPC listener, the optional HTTP-only listener, and the in-process channel. The
+ * gRPC listener also serves HTTP unless {@code --listen-client-http-urls} is set.
+ */
+public final class ClientListener {
+
+    /** File descriptors reserved for the server's own files. */
+    private static final int RESERVED_DESCRIPTORS = 150;
+
+    /** A JSON request can be twice the size of its message, and is then converted into that message. */
+    private static final int REQUEST_COPIES = 3;
+
+    /** Long enough for calls that a client sent before it received the GOAWAY to arrive. */
+    private static final long DRAIN_IDLE_MILLIS = 200;
+
+    private static final HttpHandler GRPC_ONLY = exchange -> exchange.respond(
+            404,
+            "text/plain; charset=utf-8",
+            "This port serves only gRPC. Use --listen-client-http-urls for HTTP.\n".getBytes(StandardCharsets.US_ASCII),
+            Map.of());
+
+    private final WireServer grpc;
+    private final WireServer http;
+    private final InProcessChannel inProcess;
+    private final InFlightCalls calls;
+
+    private ClientListener(WireServer grpc, WireServer http, InProcessChannel inProcess, InFlightCalls calls) {
+        this.grpc = grpc;
+        this.http = http;
+        this.inProcess = inProcess;
+        this.calls = calls;
+    }
+
+    /** Returns the memory budget that the client and metrics listeners share, and exports its metrics. */
+    public static RequestBudget newBudget(ServerConfig config, Metrics metrics) {
+        RequestBudget budget =
+                RequestBudget.ofHeap((long) REQUEST_COPIES * config.requests().maxMessageBytes());
+        metrics.requestBudgetUsed.bind(budget::usedBytes);
+        metrics.requestBudgetLimit.bind(budget::limitBytes);
+        metrics.requestBudgetRejections.bind(budget::rejections);
+        return budget;
+    }
+
+    /** Binds the client URLs. On failure no socket is left open. */
+    public static ClientListener open(
+            ServerConfig config, EventLoops loops, RequestBudget budget, ClientServices services, HttpHandler handler)
+            throws ListenException, TlsFilesException {
+        List<ServerUrl> httpUrls = config.http().listenUrls();
+        WireServer.Builder grpc = builder(config, loops, budget, config.client().listenUrls())
+                .http(httpUrls.isEmpty() ? handler : GRPC_ONLY);
+        services.register(grpc);
+        WireServer http = builder(config, loops, budget, httpUrls).http(handler).start();
+        try {
+            InProcessChannel inProcess = services.newInProcessChannel(loops, budget);
+            return new ClientListener(grpc.start(), http, inProcess, services.calls());
+        } catch (ListenException e) {
+            http.stopListening();
+            throw e;
+        }
+    }
+
+    /** Binds {@code --listen-metrics-urls}, if any, with the TLS settings and limits of the client listeners. */
+    public static WireServer openMetrics(
+            ServerConfig config, EventLoops loops, RequestBudget budget, HttpHandler handler)
+            throws ListenException, TlsFilesException {
+        return builder(config, loops, budget, config.http().metricsUrls())
+                .http(handler)
+                .start();
+    }
+
+    private static WireServer.Builder builder(
+            ServerConfig config, EventLoops loops, RequestBudget budget, List<ServerUrl> urls)
+            throws TlsFilesException {
+        WireServer.Builder builder =
+                WireServer.builder(loops).limits(limits(config)).budget(budget).reusePort(config.reusePort());
+        ListenUrls.toAddresses(urls).forEach(builder::listen);
+        if (ServerUrl.firstSecure(urls) != null) {
+            builder.tls(ListenerTls.forClients(config));
+        }
+        return builder;
+    }
+
+    private static WireLimits limits(ServerConfig config) {
+        WireLimits defaults = WireLimits.defaults();
+        ServerConfig.Grpc grpc = config.client().grpc();
+        return new WireLimits(
+                config.requests().maxMessageBytes(),
+                defaults.maxHeaderListBytes(),
+                grpc.maxConcurrentStreams(),
+                Math.max(1, RuntimeMetrics.descriptorLimit() - RESERVED_DESCRIPTORS),
+                grpc.keepaliveMinTime(),
+                grpc.keepaliveInterval(),
+                grpc.keepaliveTimeout(),
+                defaults.streamQueueBytes(),
+                grpc.maxUnreadBytes());
+    }
+
+    public List<SocketAddress> grpcAddresses() {
+        return grpc.addresses();
+    }
+
+    public List<SocketAddress> httpAddresses() {
+        return http.addresses();
+    }
+
+    public InProcessChannel inProcess() {
+        return inProcess;
+    }
+
+    /**
+     * Closes the listeners without losing a response, and blocks until all connections are closed.
+     *
+     * <p>Clients get a GOAWAY and start no new calls. Watches never end by themselves, so once no other call has been
+     * in flight for a moment, the remaining connections are closed and their clients fail over to another member.
+     *
+     * @param grace the maximum time to wait for calls in flight
+     */
+    public void drain(Duration grace, ScheduledExecutorService timer) {
+        inProcess.close();
+        CompletableFuture<Void> closed = shutdown(grace);
+        var _ = calls.pollIdle();
+        Future<?> poller = timer.scheduleWithFixedDelay(
+                this::closeIfIdle, DRAIN_IDLE_MILLIS, DRAIN_IDLE_MILLIS, TimeUnit.MILLISECONDS);
+        closed.join();
+        poller.cancel(false);
+    }
+
+    /** Closes all connections immediately, and blocks until that is done. */
+    public void abort() {
+        inProcess.close();
+        shutdown(Duration.ZERO).join();
+    }
+
+    private void closeIfIdle() {
+        if (calls.pollIdle()) {
+            var _ = shutdown(Duration.ZERO); // drain() waits for completion
+        }
+    }
+
+    private CompletableFuture<Void> shutdown(Duration grace) {
+        return CompletableFuture.allOf(grpc.shutdown(grace), http.shutdown(grace));
+    }
+}

@@ -1,0 +1,177 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.listener;
+
+import dev.nightjar.api.etcdserverpb.AuthGrpc;
+import dev.nightjar.api.etcdserverpb.ClusterGrpc;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
+import dev.nightjar.api.etcdserverpb.LeaseGrpc;
+import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.api.etcdserverpb.WatchGrpc;
+import dev.nightjar.api.health.HealthGrpc;
+import dev.nightjar.api.v3electionpb.ElectionGrpc;
+import dev.nightjar.api.v3lockpb.LockGrpc;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.gateway.Gateway;
+import dev.nightjar.server.metrics.Metrics;
+import dev.nightjar.server.metrics.RequestMetrics;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.rpc.AuthService;
+import dev.nightjar.server.rpc.Authority;
+import dev.nightjar.server.rpc.CallInterceptor;
+import dev.nightjar.server.rpc.ClusterService;
+import dev.nightjar.server.rpc.ElectionService;
+import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.HealthService;
+import dev.nightjar.server.rpc.KvService;
+import dev.nightjar.server.rpc.LeaseService;
+import dev.nightjar.server.rpc.LockService;
+import dev.nightjar.server.rpc.MaintenanceService;
+import dev.nightjar.server.rpc.ReflectionService;
+import dev.nightjar.server.rpc.RequestObserver;
+import dev.nightjar.server.rpc.Services;
+import dev.nightjar.server.rpc.SizeLimit;
+import dev.nightjar.server.rpc.WatchServer;
+import dev.nightjar.server.security.token.Passwords;
+import dev.nightjar.server.security.token.Tokens;
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.HttpHandler;
+import dev.nightjar.wire.RawHandler;
+import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.inprocess.InProcessChannel;
+import dev.nightjar.wire.server.WireServer;
+import io.grpc.MethodDescriptor;
+import io.grpc.ServerMethodDefinition;
+import io.grpc.ServiceDescriptor;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** Creates the gRPC services and the JSON gateway of a member, which all client listeners share. */
+public final class ClientServices {
+
+    private static final String KEEP_ALIVE = LeaseGrpc.getLeaseKeepAliveMethod().getFullMethodName();
+
+    /** Methods whose calls last until the client ends them. */
+    static final Set<String> LONG_LIVED_METHODS = Set.of(
+            WatchGrpc.getWatchMethod().getFullMethodName(),
+            KEEP_ALIVE,
+            ElectionGrpc.getObserveMethod().getFullMethodName(),
+            HealthGrpc.getWatchMethod().getFullMethodName(),
+            ReflectionService.METHODS.getFirst(),
+            ReflectionService.METHODS.getLast());
+
+    private final ServerConfig config;
+    private final InFlightCalls calls;
+    private final Map<String, RawHandler> handlers;
+    private final HealthService health;
+    private final @Nullable HttpHandler gateway;
+
+    /**
+     * @param timer runs the periodic leader and health checks until it shuts down
+     * @param decorator wraps the handler of each method, given the method's full name
+     */
+    public ClientServices(
+            ServerConfig config,
+            Node node,
+            Tokens tokens,
+            Metrics metrics,
+            InFlightCalls calls,
+            ScheduledExecutorService timer,
+            BiFunction<String, RawHandler, RawHandler> decorator) {
+        this.config = config;
+        this.calls = calls;
+        long memberId = node.identity().memberId().value();
+        ServerConfig.Requests requests = config.requests();
+        HeaderWriter headers = new HeaderWriter(node.identity().clusterId(), memberId, node::term);
+        RequestObserver observer =
+                new RequestMetrics(metrics, node.counts(), config.monitoring().slowApplyThreshold());
+        Authority authority =
+                new Authority(node, tokens, config.client().tls().clients().certAuth());
+        Passwords passwords = new Passwords(config.client().auth().bcryptCost(), SecureRandom::new, node.passwords());
+        SizeLimit maxSize = new SizeLimit(memberId, requests.maxRequestBytes());
+        KvService.Limits requestLimits = new KvService.Limits(maxSize, requests.maxTxnOps());
+        Duration electionTimeout = config.raft().electionTimeout();
+        LeaseService leases = new LeaseService(node, headers, authority, observer, electionTimeout);
+        Predicate<String> hasLeader = method -> method.equals(KEEP_ALIVE) ? node.canRenewLeases() : node.leaderKnown();
+        CallInterceptor interceptor = new CallInterceptor(node::isLearner, hasLeader, metrics::recordClientRequest);
+
+        handlers = new Services(interceptor, authority, config.monitoring().slowRequestThreshold())
+                .add(new KvService(node, headers, authority, observer, requestLimits))
+                .add(new WatchServer(node, headers, observer))
+                .add(leases)
+                .add(new LockService(node, headers, leases, authority, maxSize))
+                .add(new ElectionService(node, headers, leases, authority, maxSize))
+                .add(new AuthService(node, headers, observer, tokens, passwords, maxSize))
+                .add(new MaintenanceService(node, headers, config.maxThrottleDelay()))
+                .add(new ClusterService(node, headers, config.cluster().changes(), InstantSource.system(), observer))
+                .handlers();
+        handlers.replaceAll(decorator);
+        health = new HealthService(node::isLearner, () -> node.storageFault() == null);
+        gateway = config.http().gateway()
+                ? new Gateway(handlers, calls, requests.maxMessageBytes(), node.conversions(), authority::isEnabled)
+                : null;
+
+        long periodMillis = electionTimeout.toMillis();
+        var _ = timer.scheduleWithFixedDelay(
+                interceptor::monitorLeader, periodMillis, periodMillis, TimeUnit.MILLISECONDS);
+        var _ = timer.scheduleWithFixedDelay(health::refresh, periodMillis, periodMillis, TimeUnit.MILLISECONDS);
+    }
+
+    /** Returns the methods of all services except reflection. */
+    public static List<MethodDescriptor<?, ?>> methods() {
+        List<MethodDescriptor<?, ?>> methods = new ArrayList<>();
+        descriptors().forEach(service -> methods.addAll(service.getMethods()));
+        return methods;
+    }
+
+    private static List<ServiceDescriptor> descriptors() {
+        return List.of(
+                KVGrpc.getServiceDescriptor(),
+                WatchGrpc.getServiceDescriptor(),
+                LeaseGrpc.getServiceDescriptor(),
+                ClusterGrpc.getServiceDescriptor(),
+                MaintenanceGrpc.getServiceDescriptor(),
+                AuthGrpc.getServiceDescriptor(),
+                ElectionGrpc.getServiceDescriptor(),
+                LockGrpc.getServiceDescriptor(),
+                HealthGrpc.getServiceDescriptor());
+    }
+
+    /** Returns the JSON gateway, or null if it is disabled. */
+    public @Nullable HttpHandler gateway() {
+        return gateway;
+    }
+
+    InFlightCalls calls() {
+        return calls;
+    }
+
+    void register(WireServer.Builder builder) {
+        builder.observer(calls).service(health.definition());
+        handlers.forEach(builder::raw);
+        if (config.client().grpc().reflection()) {
+            ReflectionService.METHODS.forEach(method -> builder.rare(method, ClientServices::reflection));
+        }
+    }
+
+    InProcessChannel newInProcessChannel(EventLoops loops, RequestBudget budget) {
+        return new InProcessChannel(
+                handlers, loops, calls, budget, config.requests().maxMessageBytes());
+    }
+
+    private static ServerMethodDefinition<?, ?> reflection() {
+        return ReflectionService.of(descriptors()).getMethods().iterator().next();
+    }
+}

@@ -1,0 +1,57 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.listener;
+
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.config.TlsConfig;
+import dev.nightjar.server.security.tls.CertificateMaker;
+import dev.nightjar.server.security.tls.TlsEndpoint;
+import dev.nightjar.server.security.tls.TlsFilesException;
+import dev.nightjar.wire.EventLoops;
+import io.netty.handler.ssl.OpenSsl;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+
+/** Loads or generates the TLS credentials of the listeners. */
+public final class ListenerTls {
+
+    private ListenerTls() {}
+
+    /** Loads the native TLS library in the background if a listener will need it. */
+    public static void preload(ServerConfig config) {
+        if (ServerUrl.firstSecure(ListenUrls.all(config)) != null && EventLoops.isNativeAccessEnabled()) {
+            Thread.ofPlatform().daemon().name("nightjar-prepare-tls").start(() -> {
+                boolean _ = OpenSsl.isAvailable();
+            });
+        }
+    }
+
+    /** Returns the endpoint for the gRPC, HTTP and metrics listeners, which share one certificate. */
+    static TlsEndpoint forClients(ServerConfig config) throws TlsFilesException {
+        Path fixtures = config.member().dataDir().resolve("fixtures", "client");
+        return open(config.client().tls(), TlsEndpoint.Side.CLIENT, ListenUrls.clientFacing(config), fixtures);
+    }
+
+    /**
+     * Loads the configured files, or else a self-signed certificate for {@code urls} that is kept in {@code fixtures}.
+     */
+    static TlsEndpoint open(TlsConfig config, TlsEndpoint.Side side, List<ServerUrl> urls, Path fixtures)
+            throws TlsFilesException {
+        return TlsEndpoint.open(config.hasFiles() ? config : withOwn(config, urls, fixtures), side);
+    }
+
+    private static TlsConfig withOwn(TlsConfig config, List<ServerUrl> urls, Path fixtures) throws TlsFilesException {
+        List<String> hosts = urls.stream()
+                .map(url -> url.host().isEmpty() ? "localhost" : url.host())
+                .distinct()
+                .toList();
+        CertificateMaker.Pair made = CertificateMaker.provide(
+                fixtures, hosts, Instant.now(), config.terms().selfSignedYears());
+        return new TlsConfig(
+                made.certificate().toString(), made.key().toString(), false, config.clients(), config.terms());
+    }
+}

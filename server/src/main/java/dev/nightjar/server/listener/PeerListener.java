@@ -1,0 +1,132 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.listener;
+
+import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.config.TlsConfig;
+import dev.nightjar.server.metrics.Metrics;
+import dev.nightjar.server.metrics.PeerMetrics;
+import dev.nightjar.server.metrics.RuntimeMetrics;
+import dev.nightjar.server.node.datadir.Identity;
+import dev.nightjar.server.peer.AddressBook;
+import dev.nightjar.server.peer.PeerConnections;
+import dev.nightjar.server.security.tls.TlsEndpoint;
+import dev.nightjar.server.security.tls.TlsFilesException;
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.HttpHandler;
+import dev.nightjar.wire.server.WireServer;
+import dev.nightjar.wire.server.WireServer.ListenException;
+import io.netty.handler.ssl.SslContext;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The listener for peer traffic. */
+public final class PeerListener implements AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(PeerListener.class);
+
+    /** Peer connections get a quarter of the file descriptors, so that a flood cannot starve clients and files. */
+    private static final int DESCRIPTOR_DIVISOR = 4;
+
+    private final WireServer server;
+    private final List<ServerUrl> urls;
+
+    private PeerListener(WireServer server, List<ServerUrl> urls) {
+        this.server = server;
+        this.urls = urls;
+    }
+
+    /** Creates the peer network. It receives requests once it has been passed to {@link #open}. */
+    public static PeerConnections newConnections(
+            ServerConfig config, Identity identity, AddressBook addresses, EventLoops loops, Metrics metrics) {
+        return new PeerConnections(
+                identity.clusterId(),
+                identity.memberId(),
+                addresses,
+                loops,
+                config.peer().links().readTimeout(),
+                loops::runBlocking,
+                new LazyClientTls(config.peer().links()),
+                new PeerMetrics(metrics, identity.memberId(), addresses));
+    }
+
+    /** Binds the peer URLs. On failure no socket is left open. */
+    public static PeerListener open(
+            ServerConfig config, EventLoops loops, HttpHandler handler, PeerConnections connections)
+            throws ConfigException, ListenException, TlsFilesException {
+        List<ServerUrl> urls = config.peer().listenUrls();
+        int maxConnections = Math.max(1, RuntimeMetrics.descriptorLimit() / DESCRIPTOR_DIVISOR);
+        try {
+            WireServer.Builder builder = connections
+                    .serveOn(WireServer.builder(loops), maxConnections)
+                    .http(handler)
+                    .reusePort(config.reusePort());
+            ListenUrls.toAddresses(urls).forEach(builder::listen);
+            ServerUrl secure = ServerUrl.firstSecure(urls);
+            if (secure != null) {
+                TlsConfig tls = config.peer().tls();
+                if (!tls.isConfigured()) {
+                    throw new ConfigException("cannot listen on TLS for " + secure.authority()
+                            + ": KeyFile and CertFile are not presented");
+                }
+                Path fixtures = config.member().dataDir().resolve("fixtures", "peer");
+                builder.tls(ListenerTls.open(tls, TlsEndpoint.Side.PEER, urls, fixtures));
+            }
+            WireServer server = builder.start();
+            return new PeerListener(server, ListenUrls.withBoundPorts(urls, server.addresses()));
+        } catch (ConfigException | ListenException | TlsFilesException e) {
+            LOG.atError().addKeyValue("error", e.getMessage()).log("creating peer listener failed");
+            throw e;
+        }
+    }
+
+    /** Returns the listen URLs with their bound ports. */
+    public List<ServerUrl> urls() {
+        return urls;
+    }
+
+    /** Closes all incoming connections without draining them; peers retry. */
+    @Override
+    public void close() {
+        logForEachUrl("stopping serving peer traffic");
+        server.shutdown(Duration.ZERO).join();
+        logForEachUrl("stopped serving peer traffic");
+    }
+
+    private void logForEachUrl(String message) {
+        for (ServerUrl url : urls) {
+            LOG.atInfo().addKeyValue("address", url.address()).log(message);
+        }
+    }
+
+    /** The TLS context for outgoing connections, loaded when the first one needs it. Thread-safe. */
+    private static final class LazyClientTls implements Supplier<SslContext> {
+        private final ServerConfig.Links config;
+        private @Nullable TlsEndpoint endpoint;
+
+        LazyClientTls(ServerConfig.Links config) {
+            this.config = config;
+        }
+
+        @Override
+        public synchronized SslContext get() {
+            if (endpoint == null) {
+                try {
+                    endpoint = TlsEndpoint.openForCalls(config);
+                } catch (TlsFilesException e) {
+                    throw new IllegalStateException(e.getMessage(), e);
+                }
+            }
+            return endpoint.context();
+        }
+    }
+}

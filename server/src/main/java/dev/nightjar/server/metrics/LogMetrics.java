@@ -1,0 +1,107 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.metrics;
+
+import dev.nightjar.consensus.LogObserver;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.server.logging.RareLines;
+import java.time.Duration;
+import java.util.concurrent.atomic.LongAdder;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Measures the log's writes and syncs, and what it is held up by. */
+public final class LogMetrics implements LogObserver {
+    private static final Logger LOG = LoggerFactory.getLogger(LogMetrics.class);
+
+    /** A disk that takes longer holds up every write. */
+    private static final Duration SLOW_SYNC = Duration.ofSeconds(1);
+
+    private final Metrics metrics;
+    private final LongAdder bytes = new LongAdder();
+    private final RareLines lines = new RareLines(System::nanoTime);
+
+    private volatile Runnable snapshotRejectionListener = () -> {};
+
+    public LogMetrics(Metrics metrics) {
+        this.metrics = metrics;
+        metrics.walWriteBytes.bind(bytes::sum);
+    }
+
+    /** Sets what to run when a follower rejects this member's snapshot. */
+    public void onSnapshotRejected(Runnable listener) {
+        snapshotRejectionListener = listener;
+    }
+
+    @Override
+    public void written(long writtenBytes, long nanos) {
+        bytes.add(writtenBytes);
+        metrics.walWriteDuration.observe(Metrics.seconds(nanos));
+    }
+
+    @Override
+    public void synced(long nanos) {
+        if (nanos > SLOW_SYNC.toNanos()) {
+            LOG.atWarn()
+                    .addKeyValue("took", Duration.ofNanos(nanos))
+                    .addKeyValue("expected-duration", SLOW_SYNC)
+                    .log("slow fdatasync");
+        }
+        metrics.walFsyncDuration.observe(Metrics.seconds(nanos));
+    }
+
+    @Override
+    public void heartbeatLate(MemberId follower, long nanos) {
+        metrics.lateHeartbeats.inc();
+        if (lines.mayTell(follower.toString())) {
+            LOG.atWarn()
+                    .addKeyValue("to", follower.toString())
+                    .addKeyValue("exceeded-duration", Duration.ofNanos(nanos))
+                    .log("leader failed to send out heartbeat on time; took too long, leader is overloaded likely from"
+                            + " slow disk");
+        }
+    }
+
+    @Override
+    public Transfer snapshotTo(MemberId follower) {
+        Transfer measured = startTransfer(metrics.snapshotSends, "sent database snapshot", follower);
+        return new Transfer() {
+            @Override
+            public void ended(boolean arrived) {
+                measured.ended(arrived);
+            }
+
+            @Override
+            public void rejected() {
+                snapshotRejectionListener.run();
+            }
+        };
+    }
+
+    @Override
+    public Transfer snapshotFrom(MemberId leader) {
+        return startTransfer(metrics.snapshotReceives, "received and saved database snapshot", leader);
+    }
+
+    private static Transfer startTransfer(Metrics.SnapshotTransfers transfers, String message, MemberId peer) {
+        long startNanos = System.nanoTime();
+        String peerId = peer.toString();
+        transfers.inFlight().labelValues(peerId).inc();
+        return succeeded -> {
+            long nanos = System.nanoTime() - startNanos;
+            transfers.inFlight().labelValues(peerId).dec();
+            (succeeded ? transfers.successes() : transfers.failures())
+                    .labelValues(peerId)
+                    .inc();
+            if (succeeded) {
+                transfers.duration().labelValues(peerId).observe(Metrics.seconds(nanos));
+                LOG.atInfo()
+                        .addKeyValue("remote-peer-id", peerId)
+                        .addKeyValue("took", Duration.ofNanos(nanos))
+                        .log(message);
+            }
+        };
+    }
+}

@@ -1,0 +1,86 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.metrics;
+
+import dev.nightjar.server.node.maintenance.MaintenanceObserver;
+import java.time.InstantSource;
+
+/** Measures what the store does by itself. Any thread. */
+public final class MaintenanceMetrics implements MaintenanceObserver {
+    private static final double NANOS_IN_MILLI = 1e6;
+
+    private final Metrics metrics;
+    private final InstantSource clock;
+    private volatile long lastCompactionSeconds;
+
+    public MaintenanceMetrics(Metrics metrics, InstantSource clock) {
+        this.metrics = metrics;
+        this.clock = clock;
+        metrics.lastCompaction.bind(() -> lastCompactionSeconds);
+    }
+
+    @Override
+    public void committed(long nanos) {
+        metrics.backendCommitDuration.observe(Metrics.seconds(nanos));
+    }
+
+    @Override
+    public void compactionStep(long nanos) {
+        metrics.compactionPause.observe(nanos / NANOS_IN_MILLI);
+    }
+
+    @Override
+    public void compacted(long nanos) {
+        metrics.compactionDuration.observe(nanos / NANOS_IN_MILLI);
+        lastCompactionSeconds = clock.instant().getEpochSecond();
+    }
+
+    @Override
+    public void packingStep(long nanos) {
+        metrics.mergePause.observe(nanos / NANOS_IN_MILLI);
+    }
+
+    @Override
+    public void snapshotSaved(long nanos) {
+        metrics.snapshotSaveDuration.observe(Metrics.seconds(nanos));
+    }
+
+    @Override
+    public void installing() {
+        metrics.installingSnapshots.inc();
+    }
+
+    @Override
+    public void installed(long nanos) {
+        metrics.installingSnapshots.dec();
+        metrics.snapshotInstallDuration.observe(Metrics.seconds(nanos));
+    }
+
+    @Override
+    public void hashed(long nanos) {
+        metrics.hashDuration.observe(Metrics.seconds(nanos));
+    }
+
+    @Override
+    public void hashedRevision(long nanos) {
+        metrics.hashRevDuration.observe(Metrics.seconds(nanos));
+    }
+
+    @Override
+    public void snapshotSent(long nanos) {
+        metrics.backendSnapshotDuration.observe(Metrics.seconds(nanos));
+    }
+
+    @Override
+    public void defragmenting() {
+        metrics.defragInFlight.inc();
+    }
+
+    @Override
+    public void defragmented(long nanos) {
+        metrics.defragInFlight.dec();
+        metrics.defragDuration.observe(Metrics.seconds(nanos));
+    }
+}

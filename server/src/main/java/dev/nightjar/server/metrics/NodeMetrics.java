@@ -1,0 +1,86 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.metrics;
+
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.apply.OperationCounts;
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.server.config.FeatureGates;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.Watchdog.StorageFault;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/** Shows a node's figures: each is read where it lives when somebody asks. Stateless. */
+public final class NodeMetrics {
+    private NodeMetrics() {}
+
+    public static void bind(Metrics metrics, Node node, FeatureGates features) {
+        metrics.hasLeader.bind(() -> node.leaderKnown() ? 1 : 0);
+        metrics.isLeader.bind(() -> node.status().leading() ? 1 : 0);
+        metrics.isLearner.bind(() -> node.isLearner() ? 1 : 0);
+        metrics.stalled.bind(() -> {
+            StorageFault fault = node.storageFault();
+            return fault != null && fault.stalled() ? 1 : 0;
+        });
+        metrics.diskFull.bind(() -> node.isDiskFull() ? 1 : 0);
+        metrics.leaderChangesSeen.bind(node::leaderChanges);
+        metrics.proposalsCommitted.bind(() -> node.status().committedIndex());
+        metrics.proposalsApplied.bind(() -> node.status().appliedIndex());
+        metrics.proposalsPending.bind(node::pendingWrites);
+        metrics.slowReadIndexes.bind(node::lateReads);
+        metrics.readIndexesFailed.bind(node::repeatedReads);
+        metrics.quotaBackendBytes.bind(node::quotaBytes);
+        metrics.leasesExpired.bind(node::expiredLeases);
+        metrics.leases.bind(() -> node.lessor().all().size());
+        metrics.authRevision.bind(() -> node.registries().auth().view().revision());
+        metrics.serverId.labelValues(node.identity().memberId().toString()).set(1);
+        metrics.clusterVersion.bind(() -> {
+            String version = node.registries().version().current();
+            return version.isEmpty() ? Set.of() : Set.of(List.of(version));
+        });
+        metrics.knownPeers.bind(() -> peerLabels(node, _ -> true));
+        metrics.activePeers.bind(() -> peerLabels(node, member -> node.connectedSinceNanos(member) != 0));
+        FeatureGates.stages()
+                .forEach((name, stage) ->
+                        metrics.features.labelValues(name, stage).set(features.isOn(name) ? 1 : 0));
+        showStore(metrics, node.store());
+        showCounts(metrics, node.counts());
+        new WatchFigures(() -> node.surveyWatches(0), WatchFigures.PATIENCE).show(metrics);
+    }
+
+    private static void showStore(Metrics metrics, MvccStore store) {
+        metrics.dbTotalSize.bind(store::sizeBytes);
+        metrics.dbTotalSizeInUse.bind(store::sizeInUseBytes);
+        metrics.removedBytes.bind(store::removedBytes);
+        metrics.keysTotal.bind(store::keyCount);
+        metrics.currentRevision.bind(store::publishedRevision);
+        metrics.compactRevision.bind(store::compactedRevision);
+        metrics.compactedKeys.bind(() -> store.compaction().forgottenRecords());
+        metrics.openReads.bind(store::pinnedRevisions);
+    }
+
+    private static void showCounts(Metrics metrics, OperationCounts counts) {
+        metrics.ranges.bind(counts::ranges);
+        metrics.puts.bind(counts::puts);
+        metrics.deletes.bind(counts::deletes);
+        metrics.txns.bind(counts::txns);
+        metrics.totalPutSize.bind(counts::putBytes);
+        metrics.leasesGranted.bind(counts::leasesGranted);
+        metrics.leasesRevoked.bind(counts::leasesRevoked);
+    }
+
+    /** Returns the local and remote ID for each member that matches. */
+    private static Set<List<String>> peerLabels(Node node, Predicate<MemberId> filter) {
+        String localId = node.identity().memberId().toString();
+        return node.members().all().stream()
+                .map(member -> new MemberId(member.getID()))
+                .filter(filter)
+                .map(id -> List.of(localId, id.toString()))
+                .collect(Collectors.toSet());
+    }
+}

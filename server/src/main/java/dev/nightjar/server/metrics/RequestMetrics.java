@@ -1,0 +1,126 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.metrics;
+
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.AuthChange;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.OperationCounts;
+import dev.nightjar.server.rpc.RequestObserver;
+import io.prometheus.metrics.core.datapoints.CounterDataPoint;
+import io.prometheus.metrics.core.datapoints.DistributionDataPoint;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Puts the durations of requests into their histograms. Immutable; called on the loops. */
+public final class RequestMetrics implements RequestObserver {
+    /** The code of all errors that say that the log did not carry a write; other errors are results. */
+    private static final int UNAVAILABLE = 14;
+
+    /** Two series, made when they are first needed: each that is there costs every scrape some time. */
+    private static final class Series {
+        private final Function<Boolean, DistributionDataPoint> make;
+        private volatile @Nullable DistributionDataPoint success;
+        private volatile @Nullable DistributionDataPoint failure;
+
+        Series(Function<Boolean, DistributionDataPoint> make) {
+            this.make = make;
+        }
+
+        void observe(boolean succeeded, long nanos) {
+            DistributionDataPoint series = succeeded ? success : failure;
+            if (series == null) {
+                series = make.apply(succeeded); // the same to whoever else comes here now
+                if (succeeded) {
+                    success = series;
+                } else {
+                    failure = series;
+                }
+            }
+            series.observe(Metrics.seconds(nanos));
+        }
+    }
+
+    private final Metrics metrics;
+    private final Map<String, Series> writes = new HashMap<>();
+    private final Series ranges;
+    private final Series txnReads;
+    private final Series rangeReads;
+    private final CounterDataPoint watchRequestsFailed;
+    private final OperationCounts counts;
+    private final SlowApplies slowApplies;
+
+    public RequestMetrics(Metrics metrics, OperationCounts counts, Duration slowThreshold) {
+        this.metrics = metrics;
+        this.slowApplies = new SlowApplies(metrics, slowThreshold);
+        Stream.concat(
+                        Arrays.stream(CommandType.values()).map(CommandType::label),
+                        Arrays.stream(AuthChange.values()).map(AuthChange::label))
+                .forEach(type -> writes.put(type, requests(metrics, type)));
+        this.ranges = requests(metrics, "Range");
+        this.txnReads = requests(metrics, "ReadonlyTxn");
+        this.rangeReads = new Series(success -> metrics.rangeDuration.labelValues(success.toString()));
+        this.watchRequestsFailed = metrics.streamFailures.labelValues("watch", "receive");
+        this.counts = counts;
+    }
+
+    private static Series requests(Metrics metrics, String type) {
+        return new Series(success -> metrics.requestDuration.labelValues(success.toString(), type));
+    }
+
+    @Override
+    public void written(String type, @Nullable ApiError error, long nanos) {
+        Objects.requireNonNull(writes.get(type)).observe(error == null, nanos);
+        if (error != null && error.code() == UNAVAILABLE) {
+            metrics.proposalsFailed.inc();
+        }
+    }
+
+    @Override
+    public void ranged(boolean success, long nanos, byte[] request) {
+        slowApplies.read("range", RangeRequest.parser(), request, nanos);
+        counts.range();
+        ranges.observe(success, nanos);
+        rangeReads.observe(success, nanos);
+    }
+
+    @Override
+    public void txnRead(boolean success, long nanos, byte[] request) {
+        slowApplies.read("txn", TxnRequest.parser(), request, nanos);
+        txnReads.observe(success, nanos);
+    }
+
+    @Override
+    public void leaseGranted(long ttlSeconds) {
+        metrics.leaseTtl.observe((double) ttlSeconds);
+    }
+
+    @Override
+    public void leaseRenewed() {
+        metrics.leasesRenewed.inc();
+    }
+
+    @Override
+    public void promoted(@Nullable ApiError error) {
+        if (error == null) {
+            metrics.learnersPromoted.inc();
+        } else {
+            metrics.promotionFailures.labelValues(error.text()).inc();
+        }
+    }
+
+    @Override
+    public void watchRequestFailed() {
+        watchRequestsFailed.inc();
+    }
+}

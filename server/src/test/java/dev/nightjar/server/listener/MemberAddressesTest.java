@@ -1,0 +1,73 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.listener;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.cluster.MemberRegistry;
+import dev.nightjar.core.lease.LeaseTable;
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.server.TestStore;
+import dev.nightjar.server.config.ServerUrl;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class MemberAddressesTest {
+    private static final MemberId ONE = new MemberId(1);
+    private static final MemberId TWO = new MemberId(2);
+
+    @TempDir
+    Path directory;
+
+    private static Member member(MemberId id, String... urls) {
+        return Member.newBuilder()
+                .setID(id.value())
+                .addAllPeerURLs(List.of(urls))
+                .build();
+    }
+
+    @Test
+    void the_registry_counts_as_soon_as_it_holds_members() throws Exception {
+        List<ServerUrl> learned = ServerUrl.parseList("http://a:1,http://b:1");
+        List<ServerUrl> replicated = ServerUrl.parseList("http://c:1");
+        MemberAddresses addresses = new MemberAddresses(List.of(member(ONE, "http://a:1", "http://b:1")), List.of());
+        assertThat(addresses.members()).isEqualTo(Map.of(ONE, learned));
+        assertThat(addresses.isRemoved(TWO)).isFalse();
+
+        try (MvccStore store = TestStore.open(directory, new LeaseTable())) {
+            MemberRegistry registry = new MemberRegistry(store);
+            Set<MemberId> needed = new HashSet<>();
+            addresses.follow(registry, needed::contains);
+            assertThat(addresses.members()).isEqualTo(Map.of(ONE, learned));
+
+            registry.set(member(ONE, "nowhere", "http://c:1"));
+            registry.set(member(TWO, "http://d:1"));
+            Map<MemberId, List<ServerUrl>> both = Map.of(ONE, replicated, TWO, ServerUrl.parseList("http://d:1"));
+            assertThat(addresses.members()).isEqualTo(both);
+
+            registry.keepOnly(ONE.value());
+            needed.add(TWO); // its removal is under way
+            assertThat(addresses.members()).isEqualTo(both);
+            assertThat(addresses.isRemoved(TWO)).isFalse();
+
+            addresses.heard(ONE, ServerUrl.parseList("http://c:1,http://e:1"));
+            addresses.heard(new MemberId(3), ServerUrl.parseList("http://f:1"));
+            assertThat(addresses.urls(ONE)).isEqualTo(ServerUrl.parseList("http://c:1,http://e:1"));
+            assertThat(addresses.urls(new MemberId(3))).isEqualTo(ServerUrl.parseList("http://f:1"));
+            assertThat(addresses.members()).isEqualTo(both);
+
+            needed.clear();
+            assertThat(addresses.members()).isEqualTo(Map.of(ONE, replicated));
+            assertThat(addresses.isRemoved(TWO)).isTrue();
+        }
+    }
+}

@@ -1,0 +1,28 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.metrics;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.server.LogLines;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+final class LogMetricsTest {
+    @RegisterExtension
+    final LogLines lines = LogLines.of(LogMetrics.class);
+
+    @Test
+    void a_disk_that_takes_long_is_told_of() {
+        LogMetrics metrics = new LogMetrics(new Metrics());
+
+        metrics.synced(TimeUnit.SECONDS.toNanos(1));
+        assertThat(lines.messages()).isEmpty();
+
+        metrics.synced(TimeUnit.SECONDS.toNanos(1) + 1);
+        assertThat(lines.messages()).containsExactly("slow fdatasync");
+    }
+}
