@@ -5,9 +5,9 @@
 package dev.nightjar.core;
 
 /**
- * The errors that clients of the API know by code and exact text.
+ * The errors of the etcd API, each with its gRPC status code and message.
  *
- * <p>Codes are the numbers of gRPC's status codes; the texts are etcd's, since clients compare them letter by letter.
+ * <p>The messages are etcd's, verbatim, because clients match on them.
  */
 public enum ApiError {
     NO_PASSWORD_USER(2, "auth: authentication failed, password was given for no password user"),
@@ -82,12 +82,12 @@ public enum ApiError {
         this.text = text;
     }
 
-    /** The number of the gRPC status code. */
+    /** Returns the numeric gRPC status code. */
     public int code() {
         return code;
     }
 
-    /** The message of the gRPC status. */
+    /** Returns the gRPC status message. */
     public String text() {
         return text;
     }

@@ -4,13 +4,13 @@
  */
 package dev.nightjar.core;
 
-/** Writes texts as JSON. Stateless. */
+/** Encodes JSON string literals. */
 public final class JsonString {
     private static final String HEX = "0123456789abcdef";
 
     private JsonString() {}
 
-    /** The text in quotes. */
+    /** Appends {@code text} as a quoted and escaped JSON string. */
     public static void append(StringBuilder out, String text) {
         out.append('"');
         for (int i = 0; i < text.length(); i++) {

@@ -39,7 +39,7 @@ public final class ProtoParser {
      */
     static final int MAX_NESTED_TXNS = 256;
 
-    /** An operation and its transaction for each level, and an operation or compare in the last. */
+    /** Two messages (operation and transaction) per nesting level, plus the innermost operation or compare. */
     private static final int MAX_DEPTH = 2 * MAX_NESTED_TXNS + 2;
 
     private ProtoParser() {}

@@ -3,9 +3,9 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * What all rooms of the state machine share. Purpose: the errors that clients are told, and texts as JSON. Immutable.
- * Depends on nothing.
- * Start reading at {@link dev.nightjar.core.ApiError}.
+ * Utilities shared by the state machine and the server: the errors of the etcd API
+ * ({@link dev.nightjar.core.ApiError}), bounded protobuf parsing ({@link dev.nightjar.core.ProtoParser}) and JSON
+ * string escaping. Depends on no other package of this module.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.core;

@@ -50,11 +50,11 @@ class ProtoParserTest {
             .setRequestPut(PutRequest.newBuilder().setKey(ByteString.copyFromUtf8("k")))
             .build();
 
-    /** Half of what the threads of a server have. */
+    /** Half the stack size of a server thread. */
     private static final long STACK_BYTES = 512 << 10;
 
     @Test
-    void as_many_levels_as_promised_are_read_with_a_small_stack() throws Exception {
+    void maximum_nesting_parses_on_a_small_stack() throws Exception {
         TxnRequest request = onSmallStack(nested(ProtoParser.MAX_NESTED_TXNS));
         int levels = 0;
         while (request.getSuccess(0).hasRequestTxn()) {
@@ -66,7 +66,7 @@ class ProtoParserTest {
     }
 
     @Test
-    void one_level_more_is_malformed_and_so_are_thousands() throws Exception {
+    void deeper_nesting_is_rejected_as_malformed() throws Exception {
         for (int levels : new int[] {ProtoParser.MAX_NESTED_TXNS + 1, 1000, 100_000}) {
             byte[] body = nested(levels);
             assertThatThrownBy(() -> onSmallStack(body))
@@ -180,28 +180,25 @@ class ProtoParserTest {
         return task.get();
     }
 
-    /**
-     * A put within so many transactions, each the only operation of the next; written from the inside out, without
-     * recursion.
-     */
+    /** Encodes a put nested in the given number of transactions, from the inside out to avoid recursion. */
     private static byte[] nested(int levels) throws IOException {
-        // Heads are collected in reverse, since each one tells the length of all that follows it.
+        // Headers are collected innermost first, because each contains the length of everything after it.
         int size = TxnRequest.newBuilder().addSuccess(PUT).build().getSerializedSize();
-        var heads = new ArrayList<byte[]>();
+        var headers = new ArrayList<byte[]>();
         for (int i = 0; i < levels; i++) {
             for (int field : new int[] {RequestOp.REQUEST_TXN_FIELD_NUMBER, TxnRequest.SUCCESS_FIELD_NUMBER}) {
-                var head = new ByteArrayOutputStream();
-                CodedOutputStream out = CodedOutputStream.newInstance(head);
+                var header = new ByteArrayOutputStream();
+                CodedOutputStream out = CodedOutputStream.newInstance(header);
                 out.writeTag(field, WireFormat.WIRETYPE_LENGTH_DELIMITED);
                 out.writeUInt32NoTag(size);
                 out.flush();
-                heads.add(head.toByteArray());
-                size += head.size();
+                headers.add(header.toByteArray());
+                size += header.size();
             }
         }
         var whole = new ByteArrayOutputStream(size);
-        for (byte[] head : heads.reversed()) {
-            whole.write(head);
+        for (byte[] header : headers.reversed()) {
+            whole.write(header);
         }
         TxnRequest.newBuilder().addSuccess(PUT).build().writeTo(whole);
         return whole.toByteArray();

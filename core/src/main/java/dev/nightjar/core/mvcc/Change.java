@@ -12,91 +12,90 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One key changed at one revision, as watchers need it. Immutable but for what it keeps of values once they were read;
- * shared by all shards. One that is read from history refers to where it is stored: whoever catches up would else leave
- * its whole way to the garbage collector, whose pauses a put feels. Its value is therefore readable only until
- * its scan returns or its {@link RevisionChanges} is closed, unless it is {@linkplain #load loaded} or added to
- * {@link RetainedChanges}.
+ * A put or delete of one key at one revision: the source of a watch event. Thread-safe and shared by all watch shards.
+ *
+ * <p>A change read from history references its stored record instead of copying the value, so that watchers catching up
+ * do not cause GC pauses. Its value is readable only until the scan returns or its {@link RevisionChanges} is closed,
+ * unless it has been {@linkplain #load loaded} or added to {@link RetainedChanges}.
  */
 public final class Change {
-    /** Object headers, references and slot of one change. */
+    /** Estimated heap overhead of one change: object headers, references and its list slot. */
     public static final int OVERHEAD_BYTES = 144;
 
     private final long revision;
-    private final boolean delete;
+    private final boolean isDelete;
     private final byte[] key;
     private final int keyValueBytes;
-    /** Where it is stored; null if it was not read from history. */
+    /** The stored record; null unless the change was read from history. */
     private final @Nullable StoredRecord record;
 
     /** Keeps {@link #record} mapped while it is open. */
     private final @Nullable ReadScope scope;
 
-    /** Null as long as only {@link #record} has it. */
+    /** Null while the value exists only in {@link #record}. */
     private volatile byte @Nullable [] keyValue;
 
-    private final long previousPlace;
-    /** The state whose files {@link #previousPlace} refers to; null if this is not from a store. */
+    private final long previousAddress;
+    /** Identifies the files that {@link #previousAddress} points into; null if the change is not from a store. */
     private final @Nullable StoreState origin;
 
     private volatile byte @Nullable [] previousKeyValue;
 
     /**
-     * @param revision main revision of the change
-     * @param delete whether the key was deleted
-     * @param key the key
-     * @param keyValue the encoded KeyValue as stored by this change; of a delete, key and mod_revision only
-     * @param previousPlace place of the record that held the key before, 0 if there was none
+     * Creates a change that belongs to no store.
+     *
+     * @param keyValue the encoded KeyValue; for a delete, only key and mod_revision
+     * @param previousAddress address of the key's previous record, or 0 if there is none
      */
-    public Change(long revision, boolean delete, byte[] key, byte[] keyValue, long previousPlace) {
-        this(revision, delete, key, keyValue, previousPlace, null);
+    public Change(long revision, boolean isDelete, byte[] key, byte[] keyValue, long previousAddress) {
+        this(revision, isDelete, key, keyValue, previousAddress, null);
     }
 
-    /** The same of a store, which finds what was replaced. */
+    /** Creates a change that has just been written. */
     Change(
             long revision,
-            boolean delete,
+            boolean isDelete,
             byte[] key,
             byte[] keyValue,
-            long previousPlace,
+            long previousAddress,
             @Nullable StoreState origin) {
         this.origin = origin;
         this.revision = revision;
-        this.delete = delete;
+        this.isDelete = isDelete;
         this.key = key;
         this.keyValue = keyValue;
-        this.previousPlace = previousPlace;
+        this.previousAddress = previousAddress;
         keyValueBytes = keyValue.length;
         record = null;
         scope = null;
     }
 
-    /** As it stands in history. */
+    /** Creates a change that is read from history. */
     Change(StoredRecord stored, ReadScope scope) {
         this.scope = scope;
         origin = scope.state();
         revision = stored.revision();
-        delete = stored.type() == RecordType.TOMBSTONE;
+        isDelete = stored.type() == RecordType.TOMBSTONE;
         key = stored.key();
         keyValueBytes = stored.bodyLength();
         record = stored;
-        previousPlace = stored.previousPlace();
+        previousAddress = stored.previousPlace();
     }
 
-    /** Stands at the beginning of a list for all changes up to a revision, which are not listed. */
+    /** Returns a marker that heads a list in place of all changes up to and including {@code revision}. */
     public static Change omission(long revision) {
         return new Change(revision, false, new byte[0], new byte[0], 0);
     }
 
-    /** Whether this is no change, but stands for all those up to its revision: they were too many to be listed. */
+    /**
+     * Returns whether this is a gap marker: the changes up to its revision were too large to list and must be read from
+     * history.
+     */
     public boolean isOmission() {
         return key.length == 0;
     }
 
-    /**
-     * What is charged for holding the change: header, references and slot are an estimate, so that small ones count
-     * too.
-     */
+    /** Returns the estimated heap size, for charging against a memory budget. */
     public long chargedBytes() {
         return OVERHEAD_BYTES + key.length + (long) keyValueBytes;
     }
@@ -106,46 +105,46 @@ public final class Change {
     }
 
     public boolean delete() {
-        return delete;
+        return isDelete;
     }
 
-    /** The key; not to be changed. */
+    /** Returns the key, which must not be modified. */
     public byte[] key() {
         return key;
     }
 
-    /** Length of the encoded KeyValue of the event. */
+    /** Returns the length of the encoded KeyValue. */
     public int keyValueBytes() {
         return keyValueBytes;
     }
 
-    /** Copies the KeyValue to the heap, after which the change stays readable. May wait for the disk. */
+    /** Copies the KeyValue to the heap so that the change stays readable. May block on disk I/O. */
     public void load() {
         if (record != null && keyValue == null) {
             keyValue = record.body();
         }
     }
 
-    /** Writes the encoded KeyValue to a place in {@code target}. */
-    public void copyKeyValue(byte[] target, int place) {
+    /** Copies the encoded KeyValue into {@code target} at the given offset. */
+    public void copyKeyValue(byte[] target, int offset) {
         byte[] loaded = keyValue;
         if (loaded != null) {
-            System.arraycopy(loaded, 0, target, place, keyValueBytes);
+            System.arraycopy(loaded, 0, target, offset, keyValueBytes);
         } else if (record != null) {
-            record.copyBody(target, place);
+            record.copyBody(target, offset);
         }
     }
 
-    /** A copy of the encoded KeyValue. */
+    /** Returns a copy of the encoded KeyValue. */
     public byte[] keyValue() {
         byte[] copy = new byte[keyValueBytes];
         copyKeyValue(copy, 0);
         return copy;
     }
 
-    /** Place of the record that the key had before, 0 if the change created the key. */
+    /** Returns the address of the key's previous record, or 0 if this change created the key. */
     public long previousPlace() {
-        return previousPlace;
+        return previousAddress;
     }
 
     @Nullable
@@ -153,26 +152,22 @@ public final class Change {
         return origin;
     }
 
-    /** The scope that the change was read in; null if it was not read from history. */
     @Nullable
     ReadScope scope() {
         return scope;
     }
 
-    /** The cached previous KeyValue, null if nobody asked yet. */
+    /** Returns the previous KeyValue if it has been cached, otherwise null. */
     public byte @Nullable [] cachedPrevious() {
         return previousKeyValue;
     }
 
-    /** Keeps the previous KeyValue for the next watcher that asks. */
+    /** Caches the previous KeyValue for other watchers. */
     public void cachePrevious(byte[] encodedKeyValue) {
         previousKeyValue = encodedKeyValue;
     }
 
-    /**
-     * Keeps changes readable after the scans that showed them have returned, without copying their values. One thread
-     * at a time.
-     */
+    /** Keeps changes readable after their scan has returned, without copying their values. Not thread-safe. */
     public static final class RetainedChanges implements AutoCloseable {
         /** Small values are on pages that the scan has already faulted in. */
         private static final int PAGE_BYTES = 4096;

@@ -6,38 +6,38 @@ package dev.nightjar.core.mvcc;
 
 import org.jspecify.annotations.Nullable;
 
-/** The changes of the store in order. All methods may be called from any thread. */
+/** The store's changes in revision order. Thread-safe. */
 public interface ChangeHistory {
 
-    /** Every change at or below it is readable; never goes down. */
+    /** Returns the newest readable revision. Never decreases. */
     long publishedRevision();
 
-    /** The argument of the last accepted compaction, -1 if there was none. */
+    /** Returns the revision of the last compaction, or -1 if there was none. */
     long compactedRevision();
 
     /**
-     * Shows the changes with {@code fromRevision <= revision <= toRevision} in order of revision and, within one, of
-     * execution. Takes no lock that a write needs.
+     * Visits the changes with {@code fromRevision <= revision <= toRevision}, ordered by revision and sub-revision.
+     * Does not block writes.
      *
-     * @param toRevision not above the published revision
-     * @return the first revision not shown completely: {@code toRevision + 1} if all were shown, else that of the
-     *     change at which the visitor stopped; {@code -1} if history at {@code fromRevision} is gone (compacted)
+     * @param toRevision must not exceed the published revision
+     * @return {@code toRevision + 1} if all changes were visited, the revision of the change at which the visitor
+     *     stopped, or -1 if {@code fromRevision} has been compacted
      */
     long scan(long fromRevision, long toRevision, Visitor visitor);
 
     /**
-     * The changes with {@code fromRevision <= revision <= toRevision}, for a reader that may pause; to be closed.
+     * Opens an iterator over the changes with {@code fromRevision <= revision <= toRevision}. The caller must close it.
      *
-     * @param toRevision not above the published revision
-     * @return null if history at {@code fromRevision} is gone (compacted)
+     * @param toRevision must not exceed the published revision
+     * @return null if {@code fromRevision} has been compacted
      */
     @Nullable
     RevisionChanges revisions(long fromRevision, long toRevision);
 
-    /** Sees one change after the other. */
+    /** Receives the changes of a scan. */
     @FunctionalInterface
     interface Visitor {
-        /** Returns false to stop before this change: it counts as not shown. */
+        /** Returns false to stop the scan; the change then counts as not visited. */
         boolean visit(Change change);
     }
 }

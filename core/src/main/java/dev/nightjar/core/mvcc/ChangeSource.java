@@ -6,44 +6,42 @@ package dev.nightjar.core.mvcc;
 
 import org.jspecify.annotations.Nullable;
 
-/**
- * The history of the store as the watch engine reads it. All methods may be called from any thread but {@link #kept}.
- */
+/** The store's history as the watch engine reads it. Thread-safe, except for {@link #kept}. */
 public interface ChangeSource extends ChangeHistory {
 
     /**
-     * Shows the changes of a range of keys as {@link #scan} does, but found by key: that costs what it shows, however
-     * much else was written. Holds the lock of the index for some ten microseconds, as a read does.
+     * Like {@link #scan}, but finds the changes of a key range through the index, so the cost does not depend on writes
+     * to other keys. Holds the index's read lock for some tens of microseconds.
      *
-     * @param from first key
-     * @param end first key that is not wanted, null for none
-     * @return as {@link #scan}; {@link #MANY} if the keys or their changes are too many to be found so: nothing was
-     *     shown
+     * @param from first key, inclusive
+     * @param end last key, exclusive; null for no upper bound
+     * @return the same as {@link #scan}, or {@link #MANY} if the range has too many keys or changes, in which case
+     *     nothing was visited
      */
     long scanKeys(byte[] from, byte @Nullable [] end, long fromRevision, long toRevision, Visitor visitor);
 
-    /** In place of a revision: these changes are for {@link #scan}. */
+    /** Result of {@link #scanKeys} when the caller must fall back to {@link #scan}. */
     long MANY = -2;
 
     /**
-     * The encoded KeyValue that the change replaced; null if it created the key or that record is gone. Of a change
-     * above the compacted revision it is always there; of one at or below as long as it is on disk, which is at least
-     * until its segment is packed.
+     * Returns the encoded KeyValue that a change replaced, or null if the change created the key or the record is gone.
+     * The record always exists for a change above the compacted revision; for older changes it exists until its segment
+     * is merged.
      */
     byte @Nullable [] previous(Change change);
 
-    /** Length of what {@link #previous} would return, without reading it; -1 for null. */
+    /** Returns the length of {@link #previous} without reading the value, or -1 if that would be null. */
     int previousLength(Change change);
 
     /**
-     * The history as it is, with what is committed and not published yet, for a reader whom the next compaction would
-     * overtake. Its files keep their disk space until it is closed; apply thread.
+     * Retains the current history, including committed but unpublished changes, for readers that the next compaction
+     * would overtake. Its disk space is not reclaimed until it is closed. Apply thread only.
      */
     Kept kept();
 
-    /** History from before a compaction. */
+    /** History retained from before a compaction. */
     interface Kept extends ChangeHistory, AutoCloseable {
-        /** Any thread. Reads that have begun go on; later ones find all revisions compacted. */
+        /** Releases the history. Reads in progress complete; later reads find every revision compacted. */
         @Override
         void close();
     }

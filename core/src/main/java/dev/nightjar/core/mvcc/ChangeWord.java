@@ -5,18 +5,20 @@
 package dev.nightjar.core.mvcc;
 
 /**
- * What the index knows of a change, in one number:
- * {@code tombstone (1 bit) | leased (1 bit) | length of the record's body (14 bits) | main revision (48 bits)}. The
- * length is 0 if it is not known, or does not fit. With it a range is measured without a look at the records.
- * Stateless.
+ * Packs the index's metadata about a change into a {@code long}.
+ *
+ * <pre>
+ *   tombstone (1 bit) | leased (1 bit) | record body length (14 bits) | main revision (48 bits)
+ * </pre>
+ * The length lets a range response be sized without reading its records. It is 0 if unknown or too large.
  */
 public final class ChangeWord {
 
     private static final long TOMBSTONE = 1L << 63;
     private static final long LEASED = 1L << 62;
     private static final int LENGTH_SHIFT = 48;
-    private static final int MOST_LENGTH = (1 << 14) - 1;
-    private static final long REVISION = (1L << LENGTH_SHIFT) - 1;
+    private static final int MAX_LENGTH = (1 << 14) - 1;
+    private static final long REVISION_MASK = (1L << LENGTH_SHIFT) - 1;
 
     private ChangeWord() {}
 
@@ -24,17 +26,17 @@ public final class ChangeWord {
         return leased ? revision | LEASED : revision;
     }
 
-    /** The word of a put whose record has been measured. */
+    /** Adds the record's body length to a put's word, if it fits. */
     public static long withLength(long word, int bodyLength) {
-        return bodyLength > MOST_LENGTH ? word : word | (long) bodyLength << LENGTH_SHIFT;
+        return bodyLength > MAX_LENGTH ? word : word | (long) bodyLength << LENGTH_SHIFT;
     }
 
     static long withoutLength(long word) {
-        return word & ~((long) MOST_LENGTH << LENGTH_SHIFT);
+        return word & ~((long) MAX_LENGTH << LENGTH_SHIFT);
     }
 
     public static int length(long word) {
-        return (int) (word >>> LENGTH_SHIFT) & MOST_LENGTH;
+        return (int) (word >>> LENGTH_SHIFT) & MAX_LENGTH;
     }
 
     static long tombstone(long revision) {
@@ -42,14 +44,14 @@ public final class ChangeWord {
     }
 
     public static long revision(long word) {
-        return word & REVISION;
+        return word & REVISION_MASK;
     }
 
     public static boolean isTombstone(long word) {
         return word < 0;
     }
 
-    /** Whether the change attached the key to a lease. */
+    /** Returns whether the change attached the key to a lease. */
     public static boolean isLeased(long word) {
         return (word & LEASED) != 0;
     }

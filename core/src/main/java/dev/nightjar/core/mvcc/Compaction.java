@@ -15,44 +15,44 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What changes places and forgets history, and the image, which must not see half of either: in small steps, first the
- * index forgets, then files are packed. Maintenance thread.
+ * The physical side of compaction: drops superseded changes from the index, merges segments to reclaim their space, and
+ * writes index snapshots. The maintenance thread drives each of these in short steps.
  *
- * <p>The monitor keeps a second maintenance thread out; no read and no write ever waits for it. It guards
- * {@link #running}, {@link #image} and the log's packing under way, all at once, since what the index forgets has to be
- * told to the file that holds it before that file is replaced. It is held for one step: {@link #PAGES_IN_STEP} pages of
- * the index, or one piece of file work, the longest of which is the sync of a packed file.
+ * <p>{@link MvccStore#compact} only advances the compacted revision. This class may lag far behind it, may stop at any
+ * point, and resumes after a restart; only disk usage is affected.
  *
- * <p>The compacted revision moves in the apply thread. This may be far behind it, may stop at any point, and starts
- * again from the compacted revision after a restart: nobody sees the difference but the disk.
+ * <p>The monitor excludes other maintenance threads and is never taken by reads or writes. It covers index compaction,
+ * merges and snapshots together, because dropped addresses must reach a segment before that segment is replaced, and a
+ * snapshot must not see either half done. It is held for one step: {@link #PAGES_PER_STEP} index pages or one file
+ * operation, at worst the fsync of a merged segment.
  */
 public final class Compaction implements RecordStore.Owner {
 
     private static final Logger LOG = LoggerFactory.getLogger(Compaction.class);
 
-    /** Pages of the index that one step treats at most; the write lock is given back after each. */
-    static final int PAGES_IN_STEP = 16;
+    /** The write lock is released after each page. */
+    static final int PAGES_PER_STEP = 16;
 
-    /** A start reads so much in some milliseconds. */
-    static final long LAST_IMAGE_BYTES = 1 << 20;
+    /** A snapshot is written on close only if startup would otherwise replay at least this much. */
+    static final long MIN_REPLAY_BYTES_FOR_FINAL_SNAPSHOT = 1 << 20;
 
     private final StoreState store;
     private final RecordStore records;
     private final AtomicLong bytesInUse;
     private final CompactionHashes hashes;
-    private @Nullable IndexCompaction running;
-    private @Nullable IndexImage image;
+    private @Nullable IndexCompaction indexCompaction;
+    private @Nullable IndexImage snapshot;
 
-    /** An image begins as soon as the files know what the index has forgotten. */
-    private boolean imageWaits;
+    /** Whether a snapshot has been requested but must wait until all dropped addresses are released. */
+    private boolean snapshotPending;
 
     private boolean thorough;
 
-    /** Whether a later state has taken the place of this one, of which nothing is to change any more. */
-    private boolean ended;
+    /** Whether an installed Raft snapshot has replaced this state. */
+    private boolean replaced;
 
     private volatile long forgottenRevision = -1;
-    private final AtomicLong forgottenRecords = new AtomicLong();
+    private final AtomicLong droppedRecords = new AtomicLong();
 
     Compaction(StoreState store, RecordStore records, AtomicLong bytesInUse, CompactionHashes hashes) {
         this.store = store;
@@ -61,29 +61,29 @@ public final class Compaction implements RecordStore.Owner {
         this.hashes = hashes;
     }
 
-    /** Changes that were forgotten since the start. Any thread. */
+    /** Returns the number of changes dropped since startup. Thread-safe. */
     public long forgottenRecords() {
-        return forgottenRecords.get();
+        return droppedRecords.get();
     }
 
-    /** The hash that is kept of a compaction, null if there is none. */
+    /** Returns the hash of a recent compaction, or null if there is none. Thread-safe. */
     public @Nullable KvHash hash(long revision) {
         return hashes.find(revision);
     }
 
-    /** All hashes that are kept of compactions, the newest first. */
+    /** Returns the hashes of recent compactions, newest first. Thread-safe. */
     public List<KvHash> hashes() {
         return hashes.all();
     }
 
     /**
-     * Brings the index to the compacted revision. While nobody else has the store.
+     * Compacts the index up to the compacted revision in one go. Called at startup, before the store is shared.
      *
-     * @param forgotten up to which revision that has been done already
+     * @param loadedRevision the revision up to which the loaded index is already compacted
      */
-    synchronized void forgetAll(long forgotten) {
-        if (forgotten >= store.compactedRevision()) {
-            forgottenRevision = forgotten;
+    synchronized void compactIndexAtStartup(long loadedRevision) {
+        if (loadedRevision >= store.compactedRevision()) {
+            forgottenRevision = loadedRevision;
             return;
         }
         IndexCompaction all = new IndexCompaction(store.index(), store.compactedRevision());
@@ -95,44 +95,44 @@ public final class Compaction implements RecordStore.Owner {
     }
 
     /**
-     * Has the index forget some of the superseded history at or below the compacted revision, but for what a running
-     * read still looks at.
+     * Drops some superseded changes at or below the compacted revision from the index, except those that a read has
+     * pinned.
      *
-     * @param mostRecords after so many the step ends soon, whatever its size
-     * @return whether to go on at once; if not, and {@link #forgottenRevision} is still below the compacted revision,
-     *     long reads are in the way
+     * @param maxRecords soft limit on the number of records processed
+     * @return whether there is more work to do now; if not, and {@link #forgottenRevision} is still below the compacted
+     *     revision, long reads are blocking compaction
      */
-    public synchronized boolean forgetStep(long mostRecords) {
-        if (ended) {
+    public synchronized boolean forgetStep(long maxRecords) {
+        if (replaced) {
             return false;
         }
-        if (image != null || imageWaits) {
+        if (snapshot != null || snapshotPending) {
             return true;
         }
-        IndexCompaction current = running;
+        IndexCompaction current = indexCompaction;
         if (current == null) {
-            if (hashes.step(forgottenRevision, mostRecords)) {
+            if (hashes.step(forgottenRevision, maxRecords)) {
                 return true;
             }
-            current = begin();
+            current = beginIndexCompaction();
             if (current == null) {
                 return false;
             }
-            running = current;
+            indexCompaction = current;
         }
         long dropped = 0;
-        for (int i = 0; i < PAGES_IN_STEP && dropped < mostRecords && !current.isDone(); i++) {
-            dropped += forget(current);
+        for (int i = 0; i < PAGES_PER_STEP && dropped < maxRecords && !current.isDone(); i++) {
+            dropped += compactPage(current);
         }
         if (current.isDone()) {
             forgottenRevision = current.revision();
-            running = null;
+            indexCompaction = null;
         }
-        return running != null || forgottenRevision < store.pins().lowest(store.compactedRevision());
+        return indexCompaction != null || forgottenRevision < store.pins().lowest(store.compactedRevision());
     }
 
-    /** Does one step under the lock, and tells the files what was dropped. */
-    private int forget(IndexCompaction compaction) {
+    /** Runs one step under the write lock, releases the dropped records and returns their number. */
+    private int compactPage(IndexCompaction compaction) {
         long stamp = store.lock().writeLock();
         try {
             compaction.step();
@@ -141,24 +141,24 @@ public final class Compaction implements RecordStore.Owner {
         }
         long[] dropped = compaction.dropped();
         release(dropped);
-        forgottenRecords.addAndGet(dropped.length);
+        droppedRecords.addAndGet(dropped.length);
         return dropped.length;
     }
 
-    /** Goes on telling the files of a long list that the index has forgotten; returns whether there is more of it. */
-    private boolean tellPlaces() {
-        if (running != null && running.isBetweenPlaces()) {
-            forget(running);
-            return running.isBetweenPlaces();
+    /** Releases more records of a detached history list and returns whether any remain. */
+    private boolean releaseDetached() {
+        if (indexCompaction != null && indexCompaction.hasDetachedList()) {
+            compactPage(indexCompaction);
+            return indexCompaction.hasDetachedList();
         }
         return false;
     }
 
-    private @Nullable IndexCompaction begin() {
+    private @Nullable IndexCompaction beginIndexCompaction() {
         long target;
         long stamp = store.lock().writeLock();
         try {
-            // Under the lock no read can be between choosing its revision and pinning it.
+            // The write lock ensures that no read is between choosing its revision and pinning it.
             target = store.pins().lowest(store.compactedRevision());
         } finally {
             store.lock().unlockWrite(stamp);
@@ -166,7 +166,7 @@ public final class Compaction implements RecordStore.Owner {
         if (target <= forgottenRevision) {
             return null;
         }
-        // What is forgotten may be removed from the disk: first what supersedes it has to be safe there.
+        // Dropped records may be deleted from disk, so the records that supersede them must be durable first.
         try {
             records.sync();
         } catch (IOException e) {
@@ -175,54 +175,55 @@ public final class Compaction implements RecordStore.Owner {
         return new IndexCompaction(store.index(), target);
     }
 
-    private void release(long[] places) {
-        for (long place : places) {
-            bytesInUse.addAndGet(-records.release(place));
+    private void release(long[] addresses) {
+        for (long address : addresses) {
+            bytesInUse.addAndGet(-records.release(address));
         }
     }
 
     /**
-     * Gives back some of the disk space of what the index has forgotten.
+     * Runs one step of a segment merge, which reclaims the disk space of dropped records.
      *
-     * @param thorough whether to rewrite files for little gain too, not only those that are half dead
-     * @return whether to go on
-     * @throws java.io.UncheckedIOException if a file that is to be copied is corrupt
-     * @throws IOException if new files cannot be written; nothing is lost, and the work may be tried again
+     * @param thorough whether to rewrite segments even for a small gain, not only those that are half garbage
+     * @return whether there is more work to do
+     * @throws java.io.UncheckedIOException if a source segment is corrupt
+     * @throws IOException if a new segment cannot be written; no data is lost and the step can be retried
      */
     public synchronized boolean packStep(boolean thorough) throws IOException {
         this.thorough = thorough;
-        return !ended && (image != null || imageWaits || tellPlaces() || records.packStep(this));
+        return !replaced && (snapshot != null || snapshotPending || releaseDetached() || records.packStep(this));
     }
 
     /** See {@link RecordStore#scrubStep}. The monitor keeps merges and snapshot installs from deleting the file. */
     public synchronized int scrubStep() throws IOException {
-        return ended ? 0 : records.scrubStep();
+        return replaced ? 0 : records.scrubStep();
     }
 
-    // ---- the image: what it says of places and of what is forgotten must be of one moment
+    // ---- index snapshots
 
-    /** Whether the log has grown so much that a start would take long without a new image of the index. */
+    /** Returns whether the log has grown enough to justify a new index snapshot. */
     public boolean isImageDue() {
         return records.isImageDue();
     }
 
     /**
-     * Writes some of an image of the index; until it is whole {@link #forgetStep} and {@link #packStep} do nothing.
+     * Writes the next chunk of an index snapshot. Index compaction and merges pause until it is complete, so that its
+     * addresses and compaction revision are consistent.
      *
-     * @return whether to go on; false also if the image cannot be begun while files are being packed
-     * @throws IOException if the file cannot be written; nothing is lost, and the work may be tried again
+     * @return whether there is more work to do; also false if a merge in progress prevents the snapshot from starting
+     * @throws IOException if the file cannot be written; no data is lost and the snapshot can be retried
      */
     public synchronized boolean imageStep() throws IOException {
-        IndexImage current = image;
+        IndexImage current = snapshot;
         if (current == null) {
-            if (ended || records.isPacking()) {
+            if (replaced || records.isPacking()) {
                 return false;
             }
-            imageWaits = tellPlaces();
-            if (imageWaits) {
+            snapshotPending = releaseDetached();
+            if (snapshotPending) {
                 return true;
             }
-            image = new IndexImage(store, records.beginImage(forgottenRevision));
+            snapshot = new IndexImage(store, records.beginImage(forgottenRevision));
             return true;
         }
         boolean more = false;
@@ -232,18 +233,20 @@ public final class Compaction implements RecordStore.Owner {
             failed = false;
         } finally {
             if (failed) {
-                abandonImage();
+                abortSnapshot();
             } else if (!more) {
-                image = null;
+                snapshot = null;
             }
         }
         return more;
     }
 
-    /** Writes an image if a start would take longer without it than this does. While nobody else has the store. */
-    synchronized void writeLastImage() throws IOException {
-        abandonImage();
-        if (records.bytesBehindImage() >= LAST_IMAGE_BYTES) {
+    /**
+     * Writes a snapshot if that shortens the next startup enough. Called on close, when the store is no longer shared.
+     */
+    synchronized void writeFinalSnapshot() throws IOException {
+        abortSnapshot();
+        if (records.bytesBehindImage() >= MIN_REPLAY_BYTES_FOR_FINAL_SNAPSHOT) {
             try {
                 records.settle(this);
                 boolean more = imageStep();
@@ -256,30 +259,29 @@ public final class Compaction implements RecordStore.Owner {
         }
     }
 
-    synchronized void abandonImage() throws IOException {
-        IndexImage current = image;
-        image = null;
-        imageWaits = false;
+    synchronized void abortSnapshot() throws IOException {
+        IndexImage current = snapshot;
+        snapshot = null;
+        snapshotPending = false;
         if (current != null) {
-            current.abandon();
+            current.abort();
         }
     }
 
     /**
-     * Makes a later state the one that the next start finds. The files of this one are removed as soon as nobody reads
-     * them, and there is nothing to do for them any more.
+     * Atomically makes the successor's files the ones that the next startup opens, and stops all work on this state.
      */
-    synchronized void end(StoreState later) throws IOException {
-        abandonImage();
-        records.replaceBy(later.records());
-        ended = true;
-        hashes.endWalk();
-        later.compaction().forgottenRecords.addAndGet(forgottenRecords.get()); // a count never goes back
+    synchronized void replaceWith(StoreState successor) throws IOException {
+        abortSnapshot();
+        records.replaceBy(successor.records());
+        replaced = true;
+        hashes.endHash();
+        successor.compaction().droppedRecords.addAndGet(droppedRecords.get()); // the counter is monotonic
     }
 
-    // ---- what packing has to know and to tell
+    // ---- segment merge callbacks
 
-    /** The revision up to which superseded history is gone, -1 if none is. Any thread. */
+    /** Returns the revision up to which the index has been compacted, or -1. Thread-safe. */
     @Override
     public long forgottenRevision() {
         return forgottenRevision;
@@ -291,25 +293,25 @@ public final class Compaction implements RecordStore.Owner {
     }
 
     @Override
-    public boolean isReachable(long place, StoredRecord change) {
+    public boolean isReachable(long address, StoredRecord change) {
         if (change.revision() > forgottenRevision) {
             return true;
         }
         byte[] key = change.key();
         long stamp = store.lock().readLock();
         try {
-            return store.index().holds(key, change.revision(), place);
+            return store.index().contains(key, change.revision(), address);
         } finally {
             store.lock().unlockRead(stamp);
         }
     }
 
     @Override
-    public boolean moved(long oldPlace, long newPlace, StoredRecord change) {
+    public boolean moved(long oldAddress, long newAddress, StoredRecord change) {
         byte[] key = change.key();
         long stamp = store.lock().writeLock();
         try {
-            return store.index().relocate(key, change.revision(), oldPlace, newPlace);
+            return store.index().relocate(key, change.revision(), oldAddress, newAddress);
         } finally {
             store.lock().unlockWrite(stamp);
         }

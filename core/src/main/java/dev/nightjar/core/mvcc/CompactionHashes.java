@@ -11,67 +11,64 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The hashes of the newest compactions: each covers what its compaction was about to take away, from the compaction
- * before it on, and can be told when that is long gone. Kept in memory only, as etcd does.
+ * The hashes of the last ten compactions, like etcd's {@code HashStorage}. Each covers the history as it was just
+ * before that compaction. They are kept in memory only, as in etcd.
  *
  * <pre>
- *   compact(10)     hash of everything up to 10                       told for revision 10, compacted revision -1
- *   compact(25)     hash of what is kept of 10, and 11 to 25          told for revision 25, compacted revision 10
+ *   compact(10)     hash of everything up to 10                        revision 10, compacted revision -1
+ *   compact(25)     hash of what compact(10) kept, and of 11 to 25     revision 25, compacted revision 10
  * </pre>
  *
- * <p>The apply thread notes what is asked for; the maintenance thread walks, before it lets the index forget; any
- * thread asks. The monitor guards the two short queues and is held for a look at them.
+ * <p>The apply thread queues each compaction, the maintenance thread hashes it before compacting the index, and any
+ * thread reads the results. The monitor guards the two queues.
  *
- * <p>A compaction goes without a hash if the one before it had not been carried out when its turn came, or if the store
- * is so large that reading it at each compaction would cost more than the hash is worth.
+ * <p>A compaction gets no hash if the index is not compacted to exactly the previous compaction's revision at that
+ * point, or if the store is too large to read on every compaction.
  */
 final class CompactionHashes {
 
-    /** As many as etcd keeps. */
-    static final int KEPT = 10;
+    /** As in etcd. */
+    static final int MAX_HASHES = 10;
 
-    /** Compactions that may wait: more than this many at once are not worth a hash each. */
-    static final int WAITING = 64;
+    /** When more compactions are pending, the oldest gets no hash. */
+    static final int MAX_PENDING = 64;
 
-    /** Records to read for one hash: the size up to which etcd is meant to be used without being told. */
-    static final long MOST_BYTES = 2L << 30;
+    /** Larger stores are not hashed on compaction. This is etcd's default backend quota. */
+    static final long MAX_STORE_BYTES = 2L << 30;
 
-    /**
-     * A step reads at least so many: an operator who wants compaction to drop little at a time need not wait for
-     * hashes.
-     */
-    static final long LEAST_RECORDS = 1000;
+    /** Lower bound on a step, so that a small compaction batch limit does not slow down hashing. */
+    static final long MIN_STEP_RECORDS = 1000;
 
-    private record Asked(long previousRevision, long revision) {}
+    private record Pending(long previousRevision, long revision) {}
 
     private final StoreState store;
     private final RecordStore records;
-    private final long mostBytes;
-    private final ArrayDeque<Asked> asked = new ArrayDeque<>();
-    private final ArrayDeque<KvHash> kept = new ArrayDeque<>();
+    private final long maxBytes;
+    private final ArrayDeque<Pending> asked = new ArrayDeque<>();
+    private final ArrayDeque<KvHash> hashes = new ArrayDeque<>();
 
-    // Maintenance thread.
-    private @Nullable Asked walked;
-    private @Nullable HashWalk walk;
+    // The hash in progress. Maintenance thread only.
+    private @Nullable Pending hashing;
+    private @Nullable HashWalk hasher;
     private @Nullable ReadScope scope;
 
-    CompactionHashes(StoreState store, RecordStore records, long mostBytes) {
+    CompactionHashes(StoreState store, RecordStore records, long maxBytes) {
         this.store = store;
         this.records = records;
-        this.mostBytes = mostBytes;
+        this.maxBytes = maxBytes;
     }
 
-    /** A compaction has been accepted; not yet visible to readers. Apply thread. */
+    /** Queues a compaction that has been accepted but not yet published. */
     synchronized void asked(long previousRevision, long revision) {
-        if (asked.size() == WAITING) {
+        if (asked.size() == MAX_PENDING) {
             asked.removeFirst();
         }
-        asked.addLast(new Asked(previousRevision, revision));
+        asked.addLast(new Pending(previousRevision, revision));
     }
 
-    /** The hash of a compaction, null if it is not among those that are kept. Any thread. */
+    /** Returns the hash of a compaction, or null if it is not stored. */
     synchronized @Nullable KvHash find(long revision) {
-        for (KvHash hash : kept) {
+        for (KvHash hash : hashes) {
             if (hash.revision() == revision) {
                 return hash;
             }
@@ -79,69 +76,69 @@ final class CompactionHashes {
         return null;
     }
 
-    /** Those that are kept, the newest first. Any thread. */
+    /** Returns the stored hashes, newest first. */
     synchronized List<KvHash> all() {
-        return List.copyOf(kept).reversed();
+        return List.copyOf(hashes).reversed();
     }
 
     /**
-     * Does a piece of the hash that the next compaction needs before anything is forgotten for it. Maintenance thread.
+     * Advances the hash of the next compaction. Maintenance thread only.
      *
-     * @param forgottenRevision all that was superseded up to here is forgotten
-     * @param mostRecords after so many the piece ends, if not before; taken as {@link #LEAST_RECORDS} if fewer
-     * @return whether there is more to do before
+     * @param finishedRevision the revision up to which the index has been compacted
+     * @param maxRecords soft limit on the records hashed, raised to {@link #MIN_STEP_RECORDS} if lower
+     * @return true if the hash is incomplete, in which case the index must not be compacted yet
      */
-    boolean step(long forgottenRevision, long mostRecords) {
-        HashWalk current = walk;
+    boolean step(long finishedRevision, long maxRecords) {
+        HashWalk current = hasher;
         if (current == null) {
-            walked = take(forgottenRevision);
-            current = walked == null ? null : begin(walked);
-            walk = current;
+            hashing = poll(finishedRevision);
+            current = hashing == null ? null : begin(hashing);
+            hasher = current;
         }
-        if (current == null || walked == null) {
+        if (current == null || hashing == null) {
             return false;
         }
-        if (current.step(Math.max(LEAST_RECORDS, mostRecords))) {
+        if (current.step(Math.max(MIN_STEP_RECORDS, maxRecords))) {
             return true;
         }
-        keep(new KvHash(current.value(), walked.previousRevision(), walked.revision()));
-        endWalk();
+        store0(new KvHash(current.value(), hashing.previousRevision(), hashing.revision()));
+        endHash();
         return false;
     }
 
-    /** Ends the walk under way, if any, and releases its files. Not concurrently with {@link #step}. */
-    void endWalk() {
-        walked = null;
-        walk = null;
+    /** Ends the hash in progress, if any, and releases its files. Must not run concurrently with {@link #step}. */
+    void endHash() {
+        hashing = null;
+        hasher = null;
         if (scope != null) {
             scope.close();
             scope = null;
         }
     }
 
-    /** The published compaction that follows on what is done, null if there is none. */
-    private synchronized @Nullable Asked take(long forgottenRevision) {
+    /** Dequeues the published compaction that directly follows the given revision; returns null if there is none. */
+    private synchronized @Nullable Pending poll(long finishedRevision) {
         long published = store.compactedRevision();
-        for (Iterator<Asked> each = asked.iterator(); each.hasNext(); ) {
-            Asked next = each.next();
-            if (next.revision() > published || next.previousRevision() > forgottenRevision) {
+        for (Iterator<Pending> each = asked.iterator(); each.hasNext(); ) {
+            Pending next = each.next();
+            if (next.revision() > published || next.previousRevision() > finishedRevision) {
                 return null;
             }
             each.remove();
-            if (next.previousRevision() == forgottenRevision) {
+            if (next.previousRevision() == finishedRevision) {
                 return next;
             }
         }
         return null;
     }
 
-    private @Nullable HashWalk begin(Asked compaction) {
-        if (records.sizeBytes() > mostBytes) {
+    private @Nullable HashWalk begin(Pending compaction) {
+        if (records.sizeBytes() > maxBytes) {
             return null;
         }
         scope = ReadScope.open(store);
         RecordStore.Snapshot log = scope.snapshot();
-        // As in etcd: if nothing at all is to be kept, what the compaction before had kept still counts.
+        // As in etcd: if this compaction keeps nothing, the records that the previous one kept are still hashed.
         boolean keepsAny =
                 log.cursor(compaction.revision(), compaction.revision()).next() != null
                         || KvHash.anyKeyExists(store, compaction.revision());
@@ -152,10 +149,10 @@ final class CompactionHashes {
                 keepsAny ? compaction.revision() : compaction.previousRevision());
     }
 
-    private synchronized void keep(KvHash hash) {
-        if (kept.size() == KEPT) {
-            kept.removeFirst();
+    private synchronized void store0(KvHash hash) {
+        if (hashes.size() == MAX_HASHES) {
+            hashes.removeFirst();
         }
-        kept.addLast(hash);
+        hashes.addLast(hash);
     }
 }

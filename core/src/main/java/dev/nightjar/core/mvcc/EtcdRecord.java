@@ -14,15 +14,16 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A change in the form in which etcd stores it. Immutable; any thread; valid while its snapshot is open.
+ * A change in etcd's storage format, as used in hashes and backups. Immutable; valid while the read that produced it is
+ * open.
  *
  * <pre>
- *   a put       RevisionKey    KeyValue: key, create, mod, version, value, lease
- *   a delete    RevisionKey    KeyValue: key
+ *             bucket key     bucket value
+ *   put       RevisionKey    KeyValue: key, create, mod, version, value, lease
+ *   delete    RevisionKey    KeyValue: key
  * </pre>
- *
- * Our own records differ from this in two ways: the lease stands before the value, and a tombstone has its revision
- * inside. So the value is put together from three parts of ours.
+ * Our records differ in two ways: the lease precedes the value, and a tombstone contains its revision. The bucket value
+ * is therefore assembled from three slices of the record.
  */
 public final class EtcdRecord {
 
@@ -33,7 +34,7 @@ public final class EtcdRecord {
     private final boolean tombstone;
     private final @Nullable StoredRecord record;
 
-    // The parts: from the start to the lease, from the value to the end, from the lease to the value.
+    // The slices, in etcd's order: [start, leaseStart), [valueStart, end), [leaseStart, valueStart).
     private final MemorySegment memory;
     private final long start;
     private final long leaseStart;
@@ -53,7 +54,7 @@ public final class EtcdRecord {
         end = tombstone ? keyEnd : start + change.bodyLength();
     }
 
-    /** What etcd writes when it raises the revision without a change: a put of nothing. */
+    /** Creates the empty put that etcd writes when a restore raises the revision. */
     EtcdRecord(long raisedRevision) {
         record = null;
         revision = raisedRevision;
@@ -66,7 +67,7 @@ public final class EtcdRecord {
         end = 0;
     }
 
-    /** Where the lease, the last number before the value, stands; the value's start if there is none. */
+    /** Returns the offset of the lease field, or {@code valueStart} if there is none. */
     private static long leaseStart(MemorySegment memory, long numbersStart, long valueStart) {
         long at = numbersStart;
         while (at < valueStart && memory.get(ValueLayout.JAVA_BYTE, at) != TAG_LEASE) {
@@ -79,7 +80,7 @@ public final class EtcdRecord {
         return revision;
     }
 
-    /** The key under which etcd keeps the change. */
+    /** Returns the bucket key. */
     public byte[] key() {
         return new RevisionKey(revision, sub, tombstone).bytes();
     }
@@ -88,7 +89,7 @@ public final class EtcdRecord {
         return (int) (end - start);
     }
 
-    /** Writes the value to a place in {@code target}. */
+    /** Copies the bucket value into {@code target} at the given offset. */
     public void writeValue(byte[] target, int at) {
         MemorySegment to = MemorySegment.ofArray(target);
         long next = at;
@@ -123,13 +124,12 @@ public final class EtcdRecord {
     }
 
     /**
-     * The key under which etcd keeps a change; it notes a compaction in the same form. Immutable.
+     * The bucket key of a change in etcd, which stores compaction revisions in the same format.
      *
      * <pre>
-     *   a put       main revision (8) '_' sub revision (8)
-     *   a delete    main revision (8) '_' sub revision (8) 't'
+     *   put       main revision (8) '_' sub revision (8)
+     *   delete    main revision (8) '_' sub revision (8) 't'
      * </pre>
-     *
      * Numbers are big-endian.
      */
     public record RevisionKey(long revision, long sub, boolean tombstone) {
@@ -137,7 +137,11 @@ public final class EtcdRecord {
         private static final int PUT_BYTES = 17;
         private static final int TOMBSTONE_BYTES = 18;
 
-        /** @throws IOException if it is none */
+        /**
+         * Parses a bucket key.
+         *
+         * @throws IOException if the key is malformed
+         */
         public static RevisionKey parse(byte[] key) throws IOException {
             boolean tombstone = key.length == TOMBSTONE_BYTES;
             if ((!tombstone && key.length != PUT_BYTES)

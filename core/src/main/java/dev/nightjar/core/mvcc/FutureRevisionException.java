@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
-/** The asked revision has not been written yet. */
+/** Thrown when the requested revision has not been written yet. */
 public final class FutureRevisionException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -28,12 +28,15 @@ final class HashWalk {
     /**
      * Goes on by a step and tells whether there is more.
      *
-     * @param mostRecords after so many the step ends, if not before; at most {@link KeptChanges#LOOKUPS} come on top
+     * @param maxRecords after so many the step ends, if not before; at most {@link KeptChanges#MAX_BATCH_RECORDS} come
+     *     on top
      */
-    boolean step(long mostRecords) {
-        long endBytes = changes.seenBytes() + STEP_BYTES;
-        long before = changes.seenRecords();
-        while (!changes.isDone() && changes.seenBytes() < endBytes && changes.seenRecords() - before < mostRecords) {
+    boolean step(long maxRecords) {
+        long endBytes = changes.scannedBytes() + STEP_BYTES;
+        long before = changes.scannedRecords();
+        while (!changes.isDone()
+                && changes.scannedBytes() < endBytes
+                && changes.scannedRecords() - before < maxRecords) {
             changes.next().forEach(digest::add);
         }
         return !changes.isDone();

@@ -8,33 +8,35 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes the index forget what lies below a revision, a page or {@link #MOST_DROPPED} changes at a time. For every key
- * survive: the newest change at or below the revision and all later ones; but a tombstone below it goes too. One
- * thread; each step under the index's write lock.
+ * Removes superseded changes from the index, one page or {@link #MAX_DROPPED_PER_STEP} changes per step. Not
+ * thread-safe; each step requires the index's write lock.
  *
- * <p>A key may have a million changes. What is dropped of a long list is taken off the key at once, and its places are
- * told in the steps that follow.
+ * <p>Each key keeps its newest change at or below the compaction revision, unless that is a tombstone below the
+ * revision, and all later changes.
+ *
+ * <p>A key can have millions of changes. A long history list is therefore detached from its key in one step, and the
+ * addresses of its dropped changes are reported in the following steps.
  */
 public final class IndexCompaction {
 
-    /** A page with less in it is merged with its neighbour if both fit well into one. */
-    private static final int MERGE_BYTES = LeafPages.PAGE_BYTES / 3;
+    /** A page that uses fewer bytes is merged with its right sibling if both fit in one page. */
+    private static final int MERGE_THRESHOLD_BYTES = LeafPages.PAGE_BYTES / 3;
 
-    /** Changes that one step drops: some tens of microseconds, and a multiple of that to read their records. */
-    static final int MOST_DROPPED = 1024;
+    /** Bounds the time that one step holds the write lock to some tens of microseconds. */
+    static final int MAX_DROPPED_PER_STEP = 1024;
 
-    private static final byte[] FIRST = {};
+    private static final byte[] FIRST_KEY = {};
 
     private final KeyIndex index;
     private final LeafPages pages;
     private final KeyHistory history;
     private final long revision;
     private final TreePath path = new TreePath();
-    private final long[] dropped = new long[MOST_DROPPED];
+    private final long[] dropped = new long[MAX_DROPPED_PER_STEP];
     private int droppedCount;
-    private byte @Nullable [] next = FIRST;
+    private byte @Nullable [] next = FIRST_KEY;
 
-    /** A list that is no key's any more, and how many of its first changes are to be dropped and have been. */
+    /** The detached history list (0 if none), how many of its changes are to be dropped, and how many have been. */
     private int detached;
 
     private int detachedCount;
@@ -52,33 +54,33 @@ public final class IndexCompaction {
     }
 
     public boolean isDone() {
-        return next == null && !isBetweenPlaces();
+        return next == null && !hasDetachedList();
     }
 
-    /** Whether the index has forgotten changes whose places are still to be told. */
-    boolean isBetweenPlaces() {
+    /** Returns whether changes have been removed from the index whose addresses have not been reported yet. */
+    boolean hasDetachedList() {
         return detached != 0;
     }
 
-    /** Places of the records that the last step dropped. */
+    /** Returns the addresses of the records that the last step dropped. */
     public long[] dropped() {
         return Arrays.copyOf(dropped, droppedCount);
     }
 
     public void step() {
         droppedCount = 0;
-        if (isBetweenPlaces()) {
+        if (hasDetachedList()) {
             dropDetached();
         } else if (next != null) {
-            treatPage(next);
+            compactPage(next);
         }
     }
 
-    /** Treats one page, or what fits into a step: then the next one treats the rest. */
-    private void treatPage(byte[] from) {
+    /** Compacts one page. If the step's limit is reached first, a later step revisits the page. */
+    private void compactPage(byte[] from) {
         int page = path.descend(index.root(), from);
         for (int slot = pages.count(page) - 1; slot >= 0; slot--) {
-            if (isBetweenPlaces() || droppedCount == MOST_DROPPED) {
+            if (hasDetachedList() || droppedCount == MAX_DROPPED_PER_STEP) {
                 return;
             }
             if (trim(page, slot)) {
@@ -93,7 +95,7 @@ public final class IndexCompaction {
         shrink(page);
     }
 
-    /** Drops what is superseded of one key and tells whether the whole entry goes. */
+    /** Drops the superseded changes of one key and returns whether its entry is to be removed. */
     private boolean trim(int page, int slot) {
         long word = pages.word(page, slot);
         int list = pages.history(page, slot);
@@ -101,21 +103,21 @@ public final class IndexCompaction {
             if (list != 0) {
                 dropFirst(page, slot, history.count(list));
             }
-            if (isForgotten(word)) {
-                drop(pages.place(page, slot));
+            if (isObsoleteTombstone(word)) {
+                drop(pages.address(page, slot));
                 return true;
             }
         } else if (list != 0) {
             int newest = history.floor(list, revision);
             if (newest >= 0) {
-                dropFirst(page, slot, isForgotten(history.word(list, newest)) ? newest + 1 : newest);
+                dropFirst(page, slot, isObsoleteTombstone(history.word(list, newest)) ? newest + 1 : newest);
             }
         }
         return false;
     }
 
-    /** Whether the newest change at or below the revision is a tombstone that nobody can ask for. */
-    private boolean isForgotten(long word) {
+    /** Returns whether a key's newest change at or below the revision is a tombstone that no watch can request. */
+    private boolean isObsoleteTombstone(long word) {
         return ChangeWord.isTombstone(word) && ChangeWord.revision(word) < revision;
     }
 
@@ -124,9 +126,9 @@ public final class IndexCompaction {
             return;
         }
         int list = pages.history(page, slot);
-        if (droppedCount + count < MOST_DROPPED) { // one is left for a tombstone
+        if (droppedCount + count < MAX_DROPPED_PER_STEP) { // leave one element for a tombstone
             for (int i = 0; i < count; i++) {
-                drop(history.place(list, i));
+                drop(history.address(list, i));
             }
             pages.setHistory(page, slot, history.dropFirst(list, count));
         } else {
@@ -138,9 +140,9 @@ public final class IndexCompaction {
     }
 
     private void dropDetached() {
-        int end = Math.min(detachedCount, detachedDropped + MOST_DROPPED);
+        int end = Math.min(detachedCount, detachedDropped + MAX_DROPPED_PER_STEP);
         while (detachedDropped < end) {
-            drop(history.place(detached, detachedDropped++));
+            drop(history.address(detached, detachedDropped++));
         }
         if (end == detachedCount) {
             history.release(detached);
@@ -148,23 +150,23 @@ public final class IndexCompaction {
         }
     }
 
-    private void drop(long place) {
-        dropped[droppedCount++] = place;
+    private void drop(long address) {
+        dropped[droppedCount++] = address;
     }
 
-    // ---- the shape of the tree
+    // ---- rebalancing
 
-    /** Removes the page if it is empty, merges it if it is small, and does the same with the nodes above. */
+    /** Removes the page if it is empty or merges it if it is small, then does the same for its ancestors. */
     private void shrink(int page) {
         int depth = path.depth();
-        Node node = path.node(depth);
+        InnerNode node = path.node(depth);
         int child = path.child(depth);
         if (pages.count(page) == 0) {
             if (node.size > 1 || depth > 0) {
                 node.remove(child);
                 pages.free(page);
             }
-        } else if (pages.usedBytes(page) < MERGE_BYTES && child < node.size - 1) {
+        } else if (pages.usedBytes(page) < MERGE_THRESHOLD_BYTES && child < node.size - 1) {
             int right = node.pages[child + 1];
             if (index.editor().merge(page, right)) {
                 node.counts[child] += node.counts[child + 1];
@@ -178,13 +180,13 @@ public final class IndexCompaction {
         collapseRoot();
     }
 
-    private static void shrinkChild(Node parent, int child) {
-        Node node = parent.nodes[child];
+    private static void shrinkChild(InnerNode parent, int child) {
+        InnerNode node = parent.nodes[child];
         if (node.size == 0) {
             parent.remove(child);
-        } else if (node.size < Node.MERGE_CHILDREN && child < parent.size - 1) {
-            Node right = parent.nodes[child + 1];
-            if (node.size + right.size <= Node.MAX_CHILDREN - Node.MERGE_CHILDREN) {
+        } else if (node.size < InnerNode.MERGE_THRESHOLD && child < parent.size - 1) {
+            InnerNode right = parent.nodes[child + 1];
+            if (node.size + right.size <= InnerNode.MAX_CHILDREN - InnerNode.MERGE_THRESHOLD) {
                 node.append(parent.separatorAfter(child), right);
                 parent.counts[child] += parent.counts[child + 1];
                 parent.remove(child + 1);
@@ -193,12 +195,12 @@ public final class IndexCompaction {
     }
 
     private void collapseRoot() {
-        Node root = index.root();
-        while (!root.bottom && root.size == 1) {
+        InnerNode root = index.root();
+        while (!root.hasLeafChildren && root.size == 1) {
             root = root.nodes[0];
         }
         if (root.size == 0) {
-            root = new Node(true);
+            root = new InnerNode(true);
             root.pages[0] = pages.allocate();
             root.size = 1;
         }

@@ -24,12 +24,12 @@ public final class IndexCursor {
     }
 
     /** An entry, copied: whatever the index knows of a key. */
-    public record Entry(byte[] key, long word, long place, long createRevision, int version, long[] history) {
+    public record Entry(byte[] key, long word, long address, long createRevision, int version, long[] history) {
 
         public boolean sameAs(Entry other) {
             return Arrays.equals(key, other.key)
                     && word == other.word
-                    && place == other.place
+                    && address == other.address
                     && createRevision == other.createRevision
                     && version == other.version
                     && Arrays.equals(history, other.history);
@@ -54,13 +54,13 @@ public final class IndexCursor {
         long[] history = new long[list == 0 ? 0 : 2 * index.history().count(list)];
         for (int i = 0; i < history.length / 2; i++) {
             history[2 * i] = index.history().word(list, i);
-            history[2 * i + 1] = index.history().place(list, i);
+            history[2 * i + 1] = index.history().address(list, i);
         }
         return new Entry(
                 pages.key(page, slot),
                 pages.word(page, slot),
-                pages.place(page, slot),
-                pages.create(page, slot),
+                pages.address(page, slot),
+                pages.createRevision(page, slot),
                 pages.version(page, slot),
                 history);
     }

@@ -15,40 +15,26 @@ import java.util.Iterator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Writes the index and the rows into an image, in small steps, while writes go on. Maintenance thread; {@link
- * IndexImageReader} is the other side.
- *
- * <pre>
- *   PAGES     the leaves from left to right: what parts each from the one before, the page as it is at that moment, the
- *             short histories of its keys; the rest of long histories follows behind
- *   ROWS      the rows, some at a time
- *   WRITTEN   what has been copied may be in the frame under construction: wait until that is in the log
- *   DONE      the image counts
- * </pre>
- *
- * <p>So the pages are of different moments. That does no harm: a start reads the log from where it was when the image
- * was begun, and takes every change that a page has already for what it is.
- */
+/** x */
 final class IndexImage {
 
-    /** Kinds of chunks. */
+    /** Chunk kinds. */
     static final int PAGES = 1;
 
     static final int HISTORY = 2;
     static final int ROWS = 3;
 
-    /** Pairs of a history that are copied along with the page: more would hold the lock for longer than a page. */
+    /** History pairs copied together with a page; bounds the time that the read lock is held. */
     static final int INLINE_PAIRS = 16;
-    /** Pairs of a longer history that are copied at a time, for the same reason. */
-    static final int PIECE_PAIRS = 2048;
-    /** What is written at once: about a millisecond. */
+    /** Pairs of a longer history copied per lock acquisition. */
+    static final int CHUNK_PAIRS = 2048;
+    /** Bytes written per step: about a millisecond of work. */
     static final int CHUNK_BYTES = 1 << 20;
 
     private enum State {
         PAGES,
         ROWS,
-        WRITTEN,
+        AWAITING_COMMIT,
         DONE
     }
 
@@ -60,9 +46,9 @@ final class IndexImage {
     private State state = State.PAGES;
     private byte @Nullable [] next = {};
     private Iterator<Row> rows = Collections.emptyIterator();
-    private long framesToWait;
+    private long requiredFrames;
 
-    /** The part of a key's history that did not go with its page. */
+    /** The part of a key's history that was not copied with its page. */
     private record LongHistory(byte[] key, int from, int to) {}
 
     IndexImage(StoreState store, ImageWriter writer) {
@@ -70,13 +56,13 @@ final class IndexImage {
         this.writer = writer;
     }
 
-    /** Does one bounded piece and tells whether there is more. */
+    /** Writes the next chunk and returns whether there is more to do. */
     boolean step() throws IOException {
         switch (state) {
             case PAGES -> pages();
             case ROWS -> rows();
-            case WRITTEN -> {
-                if (store.batch().framesWritten() >= framesToWait) {
+            case AWAITING_COMMIT -> {
+                if (store.batch().framesWritten() >= requiredFrames) {
                     writer.finish();
                     state = State.DONE;
                 }
@@ -86,11 +72,9 @@ final class IndexImage {
         return state != State.DONE;
     }
 
-    void abandon() throws IOException {
+    void abort() throws IOException {
         writer.abandon();
     }
-
-    // ---- PAGES
 
     private void pages() throws IOException {
         while (buffer.position() < CHUNK_BYTES && next != null) {
@@ -109,7 +93,7 @@ final class IndexImage {
 
     private void page(byte[] from) {
         int start = buffer.position();
-        ensure(CHUNK_BYTES / 2 + from.length); // a page with all that goes with it, but for long keys, is much smaller
+        ensureCapacity(CHUNK_BYTES / 2 + from.length); // ample for a page and its inline histories
         buffer.putInt(from.length).put(from);
         int copy = buffer.position();
         List<byte[]> longKeys = new ArrayList<>();
@@ -129,19 +113,17 @@ final class IndexImage {
             return;
         }
         for (byte[] key : longKeys) {
-            ensure(Integer.BYTES + key.length);
+            ensureCapacity(Integer.BYTES + key.length);
             buffer.putInt(key.length).put(key);
         }
     }
 
-    /**
-     * Which keys have a history is said first, so that a start can pass over the others, and take the histories in one.
-     */
+    /** Writes the slots that have a history, then their lists, so that the reader can load the lists in one copy. */
     private void copyHistories(KeyIndex index, int page) {
         KeyHistory history = index.history();
         int count = index.pages().count(page);
         int head = buffer.position();
-        buffer.put((byte) 0); // a page has some hundred slots at most
+        buffer.put((byte) 0); // placeholder for the count; a page has about 100 slots at most
         for (int slot = 0; slot < count; slot++) {
             int list = index.pages().history(page, slot);
             if (list != 0) {
@@ -161,9 +143,9 @@ final class IndexImage {
     }
 
     /**
-     * Says which keys are long ones, so that a start need not look at each.
+     * Writes the slots that have long keys, so that the reader need not inspect every slot.
      *
-     * @param target gets the keys, to be copied when the lock is given back
+     * @param target receives the keys, which are written after the lock is released
      */
     private void copyLongKeySlots(LeafPages pages, int page, List<byte[]> target) {
         int head = buffer.position();
@@ -180,20 +162,20 @@ final class IndexImage {
 
     private void putPairs(KeyHistory history, int list, int from, int to) {
         for (int i = from; i < to; i++) {
-            buffer.putLong(history.word(list, i)).putLong(history.place(list, i));
+            buffer.putLong(history.word(list, i)).putLong(history.address(list, i));
         }
     }
 
-    /** The older part of a history does not change while nothing is compacted, so it can be copied piece by piece. */
-    private void history(LongHistory rest) throws IOException {
-        for (int from = rest.from; from < rest.to; from += PIECE_PAIRS) {
-            int to = Math.min(rest.to, from + PIECE_PAIRS);
-            ensure(CHUNK_BYTES + rest.key.length);
-            buffer.putInt(rest.key.length).put(rest.key).putInt(to - from);
+    /** Writes the rest of a long history in chunks. It cannot change, because compaction is paused. */
+    private void history(LongHistory remainder) throws IOException {
+        for (int from = remainder.from; from < remainder.to; from += CHUNK_PAIRS) {
+            int to = Math.min(remainder.to, from + CHUNK_PAIRS);
+            ensureCapacity(CHUNK_BYTES + remainder.key.length);
+            buffer.putInt(remainder.key.length).put(remainder.key).putInt(to - from);
             long stamp = store.lock().readLock();
             try {
                 KeyIndex index = store.index();
-                putPairs(index.history(), index.historyOf(rest.key), from, to);
+                putPairs(index.history(), index.historyOf(remainder.key), from, to);
             } finally {
                 store.lock().unlockRead(stamp);
             }
@@ -201,25 +183,21 @@ final class IndexImage {
         }
     }
 
-    // ---- ROWS
-
     private void rows() throws IOException {
         while (buffer.position() < CHUNK_BYTES && rows.hasNext()) {
             Row row = rows.next();
-            ensure(3 * Integer.BYTES + row.id().length + row.body().length);
+            ensureCapacity(3 * Integer.BYTES + row.id().length + row.body().length);
             buffer.putInt(row.type()).putInt(row.id().length).put(row.id());
             buffer.putInt(row.body().length).put(row.body());
         }
-        framesToWait = store.batch().framesBegun();
+        requiredFrames = store.batch().framesBegun();
         flush(ROWS);
         if (!rows.hasNext()) {
-            state = State.WRITTEN;
+            state = State.AWAITING_COMMIT;
         }
     }
 
-    // ---- the buffer
-
-    private void ensure(int bytes) {
+    private void ensureCapacity(int bytes) {
         if (buffer.remaining() < bytes) {
             int larger = Math.addExact(buffer.position(), Math.max(bytes, buffer.capacity()));
             buffer = ByteBuffer.allocateDirect(larger)

@@ -11,18 +11,16 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.Executor;
 
-/**
- * Builds index and rows from an image that {@link IndexImage} wrote. One thread, once.
- */
+/** Rebuilds the index and rows from a snapshot. */
 public final class IndexImageReader {
 
-    private final ImageReader image;
+    private final ImageReader snapshot;
     private final KeyIndex index = new KeyIndex();
     private final TreeBuilder tree = new TreeBuilder(index);
     private final Rows rows;
 
-    private IndexImageReader(ImageReader image, Rows rows) {
-        this.image = image;
+    private IndexImageReader(ImageReader snapshot, Rows rows) {
+        this.snapshot = snapshot;
         this.rows = rows;
     }
 
@@ -37,23 +35,23 @@ public final class IndexImageReader {
      * Reads an image to its end.
      *
      * @param rows gets the rows; there are none yet
-     * @param helper may get memory for it meanwhile
+     * @param executor may get memory for it meanwhile
      * @throws CorruptStoreException if it is damaged
      */
-    public static Loaded load(ImageReader image, Rows rows, Executor helper) throws IOException {
-        IndexImageReader reader = new IndexImageReader(image, rows);
+    public static Loaded load(ImageReader snapshot, Rows rows, Executor executor) throws IOException {
+        IndexImageReader reader = new IndexImageReader(snapshot, rows);
         LeafPages pages = reader.index.pages();
         boolean complete = false;
         try {
-            pages.makeAhead(helper);
+            pages.startPreallocation(executor);
             reader.read();
             complete = true;
-            return new Loaded(reader.index, image.forgottenRevision());
+            return new Loaded(reader.index, snapshot.forgottenRevision());
         } catch (RuntimeException e) {
-            // Every checksum is right, so it was written like this: the log is there to be read instead.
-            throw image.damaged("what it says makes no sense: " + e);
+            // The checksums match but the content is invalid. The caller falls back to replaying the log.
+            throw snapshot.damaged("what it says makes no sense: " + e);
         } finally {
-            pages.stopAhead();
+            pages.stopPreallocation();
             if (!complete) {
                 reader.index.close();
             }
@@ -62,8 +60,8 @@ public final class IndexImageReader {
 
     private void read() throws IOException {
         boolean pagesComplete = false;
-        for (ByteBuffer chunk = image.next(); chunk != null; chunk = image.next()) {
-            switch (image.kind()) {
+        for (ByteBuffer chunk = snapshot.next(); chunk != null; chunk = snapshot.next()) {
+            switch (snapshot.kind()) {
                 case IndexImage.PAGES -> {
                     while (chunk.hasRemaining()) {
                         page(chunk);
@@ -77,7 +75,7 @@ public final class IndexImageReader {
                     }
                     rows(chunk);
                 }
-                default -> throw image.damaged("a chunk of unknown kind");
+                default -> throw snapshot.damaged("a chunk of unknown kind");
             }
         }
         if (!pagesComplete) {
@@ -111,7 +109,7 @@ public final class IndexImageReader {
         chunk.limit(end).position(blocks + bytes);
         for (int at = heads; at < blocks; at += 2) {
             index.pages().setHistory(page, chunk.get(at), list);
-            list = KeyHistory.behindCopy(list, chunk.get(at + 1));
+            list = KeyHistory.nextLoadedId(list, chunk.get(at + 1));
         }
     }
 
@@ -128,7 +126,7 @@ public final class IndexImageReader {
         }
     }
 
-    /** The rest of a long history; its page was the last one or one of the same chunk. */
+    /** Reads the rest of a long history, whose page was in the preceding chunk of pages. */
     private void history(ByteBuffer chunk) throws CorruptStoreException {
         byte[] key = new byte[chunk.getInt()];
         chunk.get(key);
@@ -137,10 +135,10 @@ public final class IndexImageReader {
         int slot = page < 0 ? -1 : pages.find(page, key);
         int list = slot < 0 ? 0 : pages.history(page, slot);
         if (list == 0) {
-            throw image.damaged("a history without its key");
+            throw snapshot.damaged("a history without its key");
         }
         for (int i = chunk.getInt(); i > 0; i--) {
-            list = index.history().push(list, chunk.getLong(), chunk.getLong());
+            list = index.history().append(list, chunk.getLong(), chunk.getLong());
         }
         pages.setHistory(page, slot, list);
     }

@@ -12,128 +12,126 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A walk over the history as etcd has it, a few changes at a time. One thread; takes the index's read lock for at most
- * {@link #LOOKUPS} keys at a time.
+ * Iterates over the history that etcd would have after a compaction, regardless of how far our physical compaction has
+ * progressed. Not thread-safe.
  *
- * <p>In order of revision come, of the changes up to a bound, the puts that are still their key's newest change at the
- * revision where the index is looked at; of later ones all. So it makes no difference what of the superseded history is
- * still there.
+ * <p>Returns, in revision order, the puts at or below a bound that are still their key's newest change at a given
+ * revision, followed by all changes above the bound.
  */
 final class KeptChanges {
 
-    /** A few large values are enough for once. */
-    private static final int MOST_BYTES = 64 << 10;
+    /** Ends a batch of large values early. */
+    private static final int MAX_BATCH_BYTES = 64 << 10;
 
-    /** Keys that are looked up under one lock hold: some tens of microseconds. */
-    static final int LOOKUPS = 32;
+    /** Keys looked up per acquisition of the index's read lock. */
+    static final int MAX_BATCH_RECORDS = 32;
 
     private final StoreState store;
     private final RecordStore.Cursor changes;
     private final long bound;
-    private final long keptAt;
+    private final long visibleAt;
 
-    /** The revision that was raised to without a change, if it is still to come; else 0. */
+    /** The raised revision if its record is still to be returned, otherwise 0. */
     private long raisedRevision;
 
-    /** Whether deletes at the bound come too: they are part of no hash, but a watch may begin there. */
-    private final boolean lastDeletes;
+    /** Whether to include deletes at the bound. Hashes omit them, but a watch can start there. */
+    private final boolean includeDeletesAtBound;
 
-    private final List<StoredRecord> looked = new ArrayList<>(LOOKUPS);
-    private final List<EtcdRecord> kept = new ArrayList<>(LOOKUPS + 1);
+    private final List<StoredRecord> candidates = new ArrayList<>(MAX_BATCH_RECORDS);
+    private final List<EtcdRecord> batch = new ArrayList<>(MAX_BATCH_RECORDS + 1);
     private @Nullable StoredRecord next;
-    private long seenBytes;
-    private long seenRecords;
+    private long scannedBytes;
+    private long scannedRecords;
 
     /**
-     * @param changes the history from its beginning
-     * @param bound changes at or below come only if they are kept
-     * @param keptAt at which revision; the index must have it for the length of the walk
-     * @param lastDeletes whether deletes at the bound itself come too
+     * Creates a scanner.
+     *
+     * @param changes the log from its beginning
+     * @param bound changes at or below this revision are returned only if they are visible at {@code visibleAt}
+     * @param visibleAt must stay readable in the index for the duration of the scan
      */
-    KeptChanges(StoreState store, RecordStore.Cursor changes, long bound, long keptAt, boolean lastDeletes) {
+    KeptChanges(
+            StoreState store, RecordStore.Cursor changes, long bound, long visibleAt, boolean includeDeletesAtBound) {
         this.store = store;
         this.changes = changes;
         this.bound = bound;
-        this.keptAt = keptAt;
-        this.lastDeletes = lastDeletes;
+        this.visibleAt = visibleAt;
+        this.includeDeletesAtBound = includeDeletesAtBound;
         this.raisedRevision = store.rows().raisedRevision();
         this.next = changes.next();
     }
 
-    /** Whether there is nothing left. */
     boolean isDone() {
         return next == null && raisedRevision == 0;
     }
 
-    /** Bytes of all records that were looked at. */
-    long seenBytes() {
-        return seenBytes;
+    long scannedBytes() {
+        return scannedBytes;
     }
 
-    /** How many records were looked at. */
-    long seenRecords() {
-        return seenRecords;
+    long scannedRecords() {
+        return scannedRecords;
     }
 
-    /** Those that count of the next few; perhaps none. Good until the next call. */
+    /** Returns the next batch, which may be empty and is valid until the next call. */
     List<EtcdRecord> next() {
-        looked.clear();
-        kept.clear();
-        boolean old = next != null && next.revision() <= bound;
-        long endBytes = seenBytes + MOST_BYTES;
+        candidates.clear();
+        batch.clear();
+        boolean belowBound = next != null && next.revision() <= bound;
+        long endBytes = scannedBytes + MAX_BATCH_BYTES;
         StoredRecord change = next;
         while (change != null
-                && looked.size() < LOOKUPS
-                && seenBytes < endBytes
-                && (change.revision() <= bound) == old) {
-            looked.add(change);
-            seenBytes += change.totalBytes();
-            seenRecords++;
+                && candidates.size() < MAX_BATCH_RECORDS
+                && scannedBytes < endBytes
+                && (change.revision() <= bound) == belowBound) {
+            candidates.add(change);
+            scannedBytes += change.totalBytes();
+            scannedRecords++;
             change = changes.next();
         }
         next = change;
-        if (old) {
-            lookUp();
+        if (belowBound) {
+            removeSuperseded();
         }
-        for (StoredRecord counts : looked) {
-            addRaised(counts.revision());
-            kept.add(new EtcdRecord(counts));
+        for (StoredRecord record : candidates) {
+            addRaised(record.revision());
+            batch.add(new EtcdRecord(record));
         }
         if (change == null) {
             addRaised(Long.MAX_VALUE);
         }
-        return kept;
+        return batch;
     }
 
     private void addRaised(long nextRevision) {
         if (raisedRevision != 0 && raisedRevision < nextRevision) {
-            kept.add(new EtcdRecord(raisedRevision));
+            batch.add(new EtcdRecord(raisedRevision));
             raisedRevision = 0;
         }
     }
 
-    private void lookUp() {
-        List<byte[]> keys = looked.stream().map(StoredRecord::key).toList();
+    private void removeSuperseded() {
+        List<byte[]> keys = candidates.stream().map(StoredRecord::key).toList();
         int count = 0;
         long stamp = store.lock().readLock();
         try {
             for (int i = 0; i < keys.size(); i++) {
-                StoredRecord change = looked.get(i);
+                StoredRecord change = candidates.get(i);
                 if (isKept(change, keys.get(i))) {
-                    looked.set(count++, change);
+                    candidates.set(count++, change);
                 }
             }
         } finally {
             store.lock().unlockRead(stamp);
         }
-        looked.subList(count, looked.size()).clear();
+        candidates.subList(count, candidates.size()).clear();
     }
 
     private boolean isKept(StoredRecord change, byte[] key) {
         if (change.type() == RecordType.TOMBSTONE) {
-            return lastDeletes && change.revision() == bound;
+            return includeDeletesAtBound && change.revision() == bound;
         }
-        long newest = store.index().changeAt(key, keptAt);
+        long newest = store.index().wordOf(key, visibleAt);
         return !ChangeWord.isTombstone(newest) && ChangeWord.revision(newest) == change.revision();
     }
 }

@@ -10,10 +10,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
 
-/**
- * Comparing keys: unsigned bytes, a shorter key before a longer one that begins with it. Stateless. Pages are buffers
- * in little-endian order.
- */
+/** Operations on keys, which are ordered lexicographically as unsigned bytes. Page buffers are little-endian. */
 final class KeyBytes {
 
     private static final VarHandle LONG_IN_ARRAY =
@@ -21,7 +18,7 @@ final class KeyBytes {
 
     private KeyBytes() {}
 
-    /** The four bytes of a key from {@code offset} on as an unsigned number, zeros where the key has ended. */
+    /** Returns four bytes of a key, starting at {@code offset}, as a zero-padded big-endian number. */
     static int head(byte[] key, int offset) {
         int head = 0;
         for (int i = 0; i < Integer.BYTES; i++) {
@@ -30,7 +27,7 @@ final class KeyBytes {
         return head;
     }
 
-    /** The eight bytes of a key from {@code offset} on as an unsigned number, zeros where the key has ended. */
+    /** Returns eight bytes of a key, starting at {@code offset}, as a zero-padded big-endian number. */
     static long longHead(byte[] key, int offset) {
         if (key.length - offset >= Long.BYTES) {
             return (long) LONG_IN_ARRAY.get(key, offset);
@@ -42,52 +39,49 @@ final class KeyBytes {
         return head;
     }
 
-    /** Compares {@code length} bytes of a page with the rest of a key from {@code offset} on. */
-    static int compare(ByteBuffer page, int at, int length, byte[] key, int offset) {
+    /** Compares {@code length} bytes of a page with the suffix of a key that starts at {@code offset}. */
+    static int compare(ByteBuffer page, int position, int length, byte[] key, int offset) {
         int keyLength = key.length - offset;
         int common = Math.min(length, keyLength);
-        int i = mismatch(page, at, key, offset, common);
+        int i = mismatch(page, position, key, offset, common);
         if (i < common) {
-            return Integer.compare(page.get(at + i) & 0xff, key[offset + i] & 0xff);
+            return Integer.compare(page.get(position + i) & 0xff, key[offset + i] & 0xff);
         }
         return Integer.compare(length, keyLength);
     }
 
-    /**
-     * Compares a prefix in a page with the start of a key: 0 if the key begins with it, else below or above 0 as the
-     * prefix lies before or behind the key.
-     */
-    static int comparePrefix(ByteBuffer page, int at, int length, byte[] key) {
+    /** Returns 0 if the key starts with the prefix stored in the page; otherwise compares the prefix with the key. */
+    static int comparePrefix(ByteBuffer page, int position, int length, byte[] key) {
         int common = Math.min(length, key.length);
-        int i = mismatch(page, at, key, 0, common);
+        int i = mismatch(page, position, key, 0, common);
         if (i < common) {
-            return Integer.compare(page.get(at + i) & 0xff, key[i] & 0xff);
+            return Integer.compare(page.get(position + i) & 0xff, key[i] & 0xff);
         }
         return common == length ? 0 : 1;
     }
 
-    private static int mismatch(ByteBuffer page, int at, byte[] key, int offset, int length) {
+    private static int mismatch(ByteBuffer page, int position, byte[] key, int offset, int length) {
         int i = 0;
         while (i <= length - Long.BYTES) {
-            long difference = Long.reverseBytes(page.getLong(at + i)) ^ (long) LONG_IN_ARRAY.get(key, offset + i);
+            long difference = Long.reverseBytes(page.getLong(position + i)) ^ (long) LONG_IN_ARRAY.get(key, offset + i);
             if (difference != 0) {
                 return i + Long.numberOfLeadingZeros(difference) / Byte.SIZE;
             }
             i += Long.BYTES;
         }
-        while (i < length && page.get(at + i) == key[offset + i]) {
+        while (i < length && page.get(position + i) == key[offset + i]) {
             i++;
         }
         return i;
     }
 
-    /** Number of bytes that two keys have in common at the start. */
+    /** Returns the length of the common prefix of two keys. */
     static int commonPrefix(byte[] one, byte[] other) {
         int mismatch = Arrays.mismatch(one, other);
         return mismatch < 0 ? one.length : mismatch;
     }
 
-    /** The smallest key behind {@code key}. */
+    /** Returns the smallest key greater than {@code key}. */
     static byte[] successor(byte[] key) {
         return Arrays.copyOf(key, key.length + 1);
     }

@@ -29,7 +29,7 @@ final class KeyChanges extends EntryWalk {
     private int size;
     private boolean tooMany;
 
-    private record Found(long revision, long place) {}
+    private record Found(long revision, long address) {}
 
     KeyChanges(byte[] from, byte @Nullable [] end, long fromRevision, long toRevision) {
         super(from, end);
@@ -57,20 +57,20 @@ final class KeyChanges extends EntryWalk {
             int end = history.floor(list, toRevision) + 1;
             tooMany = size + end - first >= MOST_CHANGES;
             for (int i = first; i < end && !tooMany; i++) {
-                add(history.word(list, i), history.place(list, i));
+                add(history.word(list, i), history.address(list, i));
             }
         }
         if (newest <= toRevision && !tooMany) {
-            add(newest, pages.place(page, slot));
+            add(newest, pages.address(page, slot));
             tooMany = size > MOST_CHANGES;
         }
     }
 
-    private void add(long word, long place) {
+    private void add(long word, long address) {
         if (size == found.length) {
             found = Arrays.copyOf(found, 2 * size);
         }
-        found[size++] = new Found(ChangeWord.revision(word), place);
+        found[size++] = new Found(ChangeWord.revision(word), address);
     }
 
     /**
@@ -85,7 +85,7 @@ final class KeyChanges extends EntryWalk {
             long revision = found[next].revision;
             List<StoredRecord> together = new ArrayList<>();
             for (; next < size && found[next].revision == revision; next++) {
-                together.add(RangeWalk.record(records, found[next].place));
+                together.add(RangeWalk.record(records, found[next].address));
             }
             together.sort(Comparator.comparingInt(StoredRecord::sub));
             for (StoredRecord record : together) {

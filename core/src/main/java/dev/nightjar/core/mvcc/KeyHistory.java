@@ -10,20 +10,17 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * The older changes of the keys that have more than one: for each such key a list of (change word, place), ascending by
- * revision, without the newest change, which is in the index entry. Outside the heap, as there may be millions of
- * lists. Guarded by the index's lock.
+ * Off-heap storage for the older changes of keys. Each key with more than one change has a list of (change word,
+ * address) pairs in revision order; the newest change is in the index entry instead. Guarded by the index's lock.
  *
  * <pre>
- *   block    0  number of changes in it (4)    4  room for so many, a power of two (4)
- *            8  word 0, place 0, word 1, place 1, … (16 each)
- *
- *   free     0  number of the next free block with this room, 0 for none (4)
+ *   block        0  count (4)    4  capacity, a power of two (4)
+ *                8  word 0, address 0, word 1, address 1, … (16 per pair)
+ *   free block   0  id of the next free block of this capacity, or 0 (4)
  * </pre>
- *
- * A list is one block, and its number says where that lies, so a list gets another number when it moves. It moves into
- * a block of twice the room when it is full, and into a smaller one when compaction has made it short. The block it
- * leaves is kept for the next list that needs this much room.
+ * A list occupies one block, and its id encodes the block's slab and offset, so the id changes when the list moves. A
+ * full list moves to a block of twice the capacity, and a compacted list to a smaller one. Vacated blocks go on a free
+ * list per capacity.
  */
 final class KeyHistory implements AutoCloseable {
 
@@ -31,60 +28,60 @@ final class KeyHistory implements AutoCloseable {
     static final int PAIR_BYTES = 16;
 
     static final int SLAB_BYTES = 256 << 10;
-    /** Lists with more room have memory of their own, which goes back to the system when they move. */
-    static final int MOST_IN_SLAB = 4096;
+    /** A list with a larger capacity gets a dedicated slab, which is freed when the list moves. */
+    static final int MAX_SHARED_CAPACITY = 4096;
 
-    /** So many slabs can be told apart by the number of a list; with 256 KiB each they are 32 GiB. */
-    private static final int MOST_SLABS = 1 << 17;
+    /** The number of slabs that a list id can address: 32 GiB in all. */
+    private static final int MAX_SLABS = 1 << 17;
 
-    /** Numbers count in units of eight bytes. */
+    /** List ids encode offsets in units of eight bytes. */
     private static final int UNIT_BITS = 3;
 
     private static final int SLAB_BITS = 15;
     private static final ValueLayout.OfInt I32 = ValueLayout.JAVA_INT.withOrder(ByteOrder.LITTLE_ENDIAN);
     private static final ValueLayout.OfLong I64 = ValueLayout.JAVA_LONG.withOrder(ByteOrder.LITTLE_ENDIAN);
 
-    private final SlabSet slabs = new SlabSet(SLAB_BYTES, MOST_SLABS);
-    /** Number of the first free block by the logarithm of its room. */
-    private final int[] free = new int[Integer.numberOfTrailingZeros(MOST_IN_SLAB) + 1];
+    private final SlabSet slabs = new SlabSet(SLAB_BYTES, MAX_SLABS);
+    /** Heads of the free lists, indexed by log2 of the capacity. */
+    private final int[] freeLists = new int[Integer.numberOfTrailingZeros(MAX_SHARED_CAPACITY) + 1];
 
-    /** Where the next block begins in the slab that is being filled. */
-    private int filling = -1;
+    /** The slab that new blocks are carved from, and the offset of its unused part. */
+    private int currentSlab = -1;
 
-    private int filled = SLAB_BYTES;
+    private int currentOffset = SLAB_BYTES;
     private int lists;
 
-    /** The slab that copies go to, as a buffer: to make one for each copy would take longer than to copy. */
-    private ByteBuffer copied = ByteBuffer.allocate(0);
+    /** Cached buffer view of the slab being loaded; creating one per page would cost more than the copy. */
+    private ByteBuffer loadBuffer = ByteBuffer.allocate(0);
 
-    private int copiedSlab = -1;
+    private int loadSlab = -1;
 
     @Override
     public void close() {
         slabs.close();
     }
 
-    /** Bytes outside the heap that are taken. */
+    /** Returns the off-heap bytes allocated. */
     long memoryBytes() {
         return slabs.memoryBytes();
     }
 
-    /** Number of lists in use. */
+    /** Returns the number of lists in use. */
     int size() {
         return lists;
     }
 
-    /** Appends a change to a list, 0 for a new one; returns the list's number, which may be another one now. */
-    int push(int id, long word, long place) {
+    /** Appends a change to a list, or to a new list if {@code id} is 0, and returns the list's new id. */
+    int append(int id, long word, long address) {
         int target = id == 0 ? allocate(1) : id;
         int count = count(target);
-        if (count == room(target)) {
+        if (count == capacity(target)) {
             target = move(target, 0, Math.multiplyExact(2, count));
         }
         MemorySegment slab = slab(target);
         long at = pair(target, count);
         slab.set(I64, at, word);
-        slab.set(I64, at + 8, place);
+        slab.set(I64, at + 8, address);
         setCount(target, count + 1);
         return target;
     }
@@ -97,15 +94,15 @@ final class KeyHistory implements AutoCloseable {
         return slab(id).get(I64, pair(id, index));
     }
 
-    long place(int id, int index) {
+    long address(int id, int index) {
         return slab(id).get(I64, pair(id, index) + 8);
     }
 
-    void setPlace(int id, int index, long place) {
-        slab(id).set(I64, pair(id, index) + 8, place);
+    void setAddress(int id, int index, long address) {
+        slab(id).set(I64, pair(id, index) + 8, address);
     }
 
-    /** Index of the newest change at or below a revision, -1 if there is none. */
+    /** Returns the index of the newest change at or below a revision, or -1 if there is none. */
     int floor(int id, long revision) {
         MemorySegment slab = slab(id);
         int low = 0;
@@ -121,143 +118,138 @@ final class KeyHistory implements AutoCloseable {
         return low - 1;
     }
 
-    /**
-     * Forgets the first {@code dropped} changes; returns 0 if the list has become empty and is gone, else its number,
-     * which may be another one now.
-     */
+    /** Removes the oldest {@code dropped} changes and returns the list's new id, or 0 if it became empty. */
     int dropFirst(int id, int dropped) {
         if (dropped == 0) {
             return id;
         }
-        int left = count(id) - dropped;
-        if (left == 0) {
+        int remaining = count(id) - dropped;
+        if (remaining == 0) {
             release(id);
             return 0;
         }
-        int room = roomFor(left);
-        if (room < room(id)) {
-            return move(id, dropped, room);
+        int capacity = capacityFor(remaining);
+        if (capacity < capacity(id)) {
+            return move(id, dropped, capacity);
         }
         MemorySegment slab = slab(id);
-        MemorySegment.copy(slab, pair(id, dropped), slab, pair(id, 0), (long) left * PAIR_BYTES);
-        setCount(id, left);
+        MemorySegment.copy(slab, pair(id, dropped), slab, pair(id, 0), (long) remaining * PAIR_BYTES);
+        setCount(id, remaining);
         return id;
     }
 
-    /** Makes a list of all but the first changes of one, which stays until it is released; 0 if there are no others. */
+    /** Copies a list without its oldest changes and returns the copy's id, or 0 if it would be empty. */
     int copyWithoutFirst(int id, int dropped) {
-        int left = count(id) - dropped;
-        return left == 0 ? 0 : copy(id, dropped, roomFor(left));
+        int remaining = count(id) - dropped;
+        return remaining == 0 ? 0 : copy(id, dropped, capacityFor(remaining));
     }
 
-    /** Moves a list without its first changes. */
-    private int move(int id, int dropped, int room) {
-        int target = copy(id, dropped, room);
+    private int move(int id, int dropped, int capacity) {
+        int target = copy(id, dropped, capacity);
         release(id);
         return target;
     }
 
-    private int copy(int id, int dropped, int room) {
-        int target = allocate(room);
-        int left = count(id) - dropped;
-        MemorySegment.copy(slab(id), pair(id, dropped), slab(target), pair(target, 0), (long) left * PAIR_BYTES);
-        setCount(target, left);
+    private int copy(int id, int dropped, int capacity) {
+        int target = allocate(capacity);
+        int remaining = count(id) - dropped;
+        MemorySegment.copy(slab(id), pair(id, dropped), slab(target), pair(target, 0), (long) remaining * PAIR_BYTES);
+        setCount(target, remaining);
         return target;
     }
 
-    // ---- copies
+    // ---- index snapshots
 
-    /** Copies the first changes of a list as a block that has no more room than they need. */
+    /** Writes the oldest changes of a list as a block of the smallest sufficient capacity. */
     void copyTo(int id, int changes, ByteBuffer target) {
-        int room = roomFor(changes);
-        target.putInt(changes).putInt(room);
+        int capacity = capacityFor(changes);
+        target.putInt(changes).putInt(capacity);
         for (int i = 0; i < changes; i++) {
-            target.putLong(word(id, i)).putLong(place(id, i));
+            target.putLong(word(id, i)).putLong(address(id, i));
         }
-        for (int i = changes; i < room; i++) {
+        for (int i = changes; i < capacity; i++) {
             target.putLong(0).putLong(0);
         }
     }
 
     /**
-     * Takes blocks over that {@link #copyTo} wrote one after the other, all at once: a start may have hundreds of
-     * thousands.
+     * Loads consecutive blocks written by {@link #copyTo} in a single copy, since startup may load hundreds of
+     * thousands of lists.
      *
-     * @param blocks from position to limit; fewer bytes than a slab has
-     * @return the number of the first list; {@link #behindCopy} tells the next
+     * @param blocks the bytes from position to limit; must fit in a slab
+     * @return the id of the first list; see {@link #nextLoadedId} for the others
      */
     int copyFrom(ByteBuffer blocks, int count) {
         int id = carve(blocks.remaining());
-        if (id >>> SLAB_BITS != copiedSlab) {
-            copiedSlab = id >>> SLAB_BITS;
-            copied = slab(id).asByteBuffer();
+        if (id >>> SLAB_BITS != loadSlab) {
+            loadSlab = id >>> SLAB_BITS;
+            loadBuffer = slab(id).asByteBuffer();
         }
-        copied.put((int) base(id), blocks, blocks.position(), blocks.remaining());
+        loadBuffer.put((int) base(id), blocks, blocks.position(), blocks.remaining());
         lists += count;
         return id;
     }
 
-    /** Bytes of a copy of so many changes. */
+    /** Returns the size of the block that {@link #copyTo} writes for a number of changes. */
     static int copyBytes(int changes) {
-        return HEADER_BYTES + roomFor(changes) * PAIR_BYTES;
+        return HEADER_BYTES + capacityFor(changes) * PAIR_BYTES;
     }
 
-    /** The number of the list behind one of so many changes, both copied together. */
-    static int behindCopy(int id, int changes) {
+    /** Returns the id of the list that was loaded directly after the given one. */
+    static int nextLoadedId(int id, int changes) {
         return id + (copyBytes(changes) >>> UNIT_BITS);
     }
 
     // ---- blocks
 
-    /** An empty block. */
-    private int allocate(int room) {
+    private int allocate(int capacity) {
         int id;
-        if (room > MOST_IN_SLAB) {
-            id = slabs.addOwn(HEADER_BYTES + (long) room * PAIR_BYTES) << SLAB_BITS;
+        if (capacity > MAX_SHARED_CAPACITY) {
+            id = slabs.addOwn(HEADER_BYTES + (long) capacity * PAIR_BYTES) << SLAB_BITS;
         } else {
-            int order = Integer.numberOfTrailingZeros(room);
-            id = free[order];
+            int order = Integer.numberOfTrailingZeros(capacity);
+            id = freeLists[order];
             if (id == 0) {
-                id = carve(HEADER_BYTES + room * PAIR_BYTES);
+                id = carve(HEADER_BYTES + capacity * PAIR_BYTES);
             } else {
-                free[order] = count(id);
+                freeLists[order] = count(id);
             }
         }
         setCount(id, 0);
-        slab(id).set(I32, base(id) + 4, room);
+        slab(id).set(I32, base(id) + 4, capacity);
         lists++;
         return id;
     }
 
     private int carve(int bytes) {
-        if (filled + bytes > SLAB_BYTES) {
-            filling = slabs.add();
-            // Nothing begins at the start of the first slab, as 0 is no list.
-            filled = HEADER_BYTES;
+        if (currentOffset + bytes > SLAB_BYTES) {
+            currentSlab = slabs.add();
+            // Skip offset 0, because id 0 means "no list".
+            currentOffset = HEADER_BYTES;
         }
-        int id = filling << SLAB_BITS | filled >>> UNIT_BITS;
-        filled += bytes;
+        int id = currentSlab << SLAB_BITS | currentOffset >>> UNIT_BITS;
+        currentOffset += bytes;
         return id;
     }
 
-    /** Gives a list up. */
+    /** Frees a list. */
     void release(int id) {
         lists--;
-        int room = room(id);
-        if (room > MOST_IN_SLAB) {
+        int capacity = capacity(id);
+        if (capacity > MAX_SHARED_CAPACITY) {
             slabs.removeOwn(id >>> SLAB_BITS);
             return;
         }
-        int order = Integer.numberOfTrailingZeros(room);
-        setCount(id, free[order]);
-        free[order] = id;
+        int order = Integer.numberOfTrailingZeros(capacity);
+        setCount(id, freeLists[order]);
+        freeLists[order] = id;
     }
 
-    private static int roomFor(int count) {
+    private static int capacityFor(int count) {
         return count == 1 ? 1 : Integer.highestOneBit(count - 1) << 1;
     }
 
-    private int room(int id) {
+    private int capacity(int id) {
         return slab(id).get(I32, base(id) + 4);
     }
 

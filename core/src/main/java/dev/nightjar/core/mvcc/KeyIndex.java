@@ -7,41 +7,38 @@ package dev.nightjar.core.mvcc;
 import org.jspecify.annotations.Nullable;
 
 /**
- * From key to its newest change and its history: a counted B+-tree. One thread at a time writes, holding the write lock
- * of {@link StoreState}; readers hold its read lock.
+ * The in-memory index from keys to their revisions, like etcd's {@code treeIndex}: a counted B+-tree with off-heap
+ * leaves. Callers must hold its {@linkplain #lock lock} unless a method states otherwise.
  *
- * <p>An entry says of the newest change of a key: revision, whether it is a tombstone, create revision, version, and
- * the place of the record. Older changes that can still be read are in {@link KeyHistory}. A deleted key keeps its
- * entry until compaction but does not count.
+ * <p>An entry describes the newest change of a key: its {@link ChangeWord}, create revision, version and record
+ * address. Older changes are in {@link KeyHistory}. A deleted key keeps its entry until compaction but is not counted.
  *
  * <pre>
  *   put k at 5, put k at 7, delete k at 9       entry k: 9 tombstone; history: 5, 7
  *   compacted to 7                              entry k: 9 tombstone; history: 7
- *   compacted to 9                              entry k: 9 tombstone    (a watch from 9 may still ask)
- *   compacted to 10                             gone
+ *   compacted to 9                              entry k: 9 tombstone    (a watch can still start at 9)
+ *   compacted to 10                             no entry
  * </pre>
- *
- * Inner nodes know how many existing keys each child holds, so the number of keys below any key is known after one
- * descent, and with it the exact count of any range.
+ * Inner nodes store the number of live keys in each subtree, so any range can be counted in two descents.
  */
 public final class KeyIndex implements AutoCloseable {
 
-    /** Version as kept in four bytes; this one means: too large, it is in the record. */
+    /** Marks a version that does not fit in four bytes and must be read from the record. */
     static final int SATURATED_VERSION = -1;
 
     private final LeafPages pages = new LeafPages();
     private final LeafEditor editor = new LeafEditor(pages);
     private final KeyHistory history = new KeyHistory();
-    private Node root = new Node(true);
+    private InnerNode root = new InnerNode(true);
     private long newWord;
-    private long newPlace;
+    private long newAddress;
 
     // What the last write found and did.
 
     /** Change word and place of what the key had before, both 0 if the key did not exist. */
     public long previousWord;
 
-    public long previousPlace;
+    public long previousAddress;
     /** Create revision and version of the key now; the version is unsigned, or {@link #SATURATED_VERSION}. */
     long createRevision;
 
@@ -69,11 +66,11 @@ public final class KeyIndex implements AutoCloseable {
         return editor;
     }
 
-    Node root() {
+    InnerNode root() {
         return root;
     }
 
-    void setRoot(Node newRoot) {
+    void setRoot(InnerNode newRoot) {
         root = newRoot;
     }
 
@@ -83,48 +80,48 @@ public final class KeyIndex implements AutoCloseable {
         history.close();
     }
 
-    // ---- writing
+    // ---- writes
 
-    /** Enters a put that follows on what the index holds. */
-    void put(byte[] key, long word, long place) {
+    /** Records a new put, deriving its create revision and version from the key's entry. */
+    void put(byte[] key, long word, long address) {
         createRevision = 0;
         version = 0;
-        write(key, word, place);
+        write(key, word, address);
     }
 
     /**
-     * Enters a put whose create revision and version are known from its record. If the key has a newer change already,
-     * as an image may, only the place is noted; so it is with {@link #delete}.
+     * Records a replayed put whose create revision and version are known. If the key already has a newer change, as it
+     * may after loading a snapshot, only the address is updated. The same applies to {@link #delete}.
      */
-    public void restore(byte[] key, long word, long place, long knownCreateRevision, long knownVersion) {
+    public void restore(byte[] key, long word, long address, long knownCreateRevision, long knownVersion) {
         createRevision = knownCreateRevision;
-        version = narrow(knownVersion);
-        write(key, version == SATURATED_VERSION ? ChangeWord.withoutLength(word) : word, place);
+        version = saturate(knownVersion);
+        write(key, version == SATURATED_VERSION ? ChangeWord.withoutLength(word) : word, address);
     }
 
-    /** Enters a tombstone. */
-    public void delete(byte[] key, long revision, long place) {
+    /** Records a tombstone. */
+    public void delete(byte[] key, long revision, long address) {
         createRevision = 0;
         version = 0;
-        write(key, ChangeWord.tombstone(revision), place);
+        write(key, ChangeWord.tombstone(revision), address);
     }
 
-    private void write(byte[] key, long word, long place) {
+    private void write(byte[] key, long word, long address) {
         newWord = word;
-        newPlace = place;
+        newAddress = address;
         write(root, key, true);
         if (root.isOverfull()) {
-            Node left = root;
-            Node right = left.split();
-            root = Node.above(left);
+            InnerNode left = root;
+            InnerNode right = left.split();
+            root = InnerNode.parentOf(left);
             root.insertNode(1, left.splitSeparator, right, right.total());
         }
     }
 
-    private void write(Node node, byte[] key, boolean rightmost) {
+    private void write(InnerNode node, byte[] key, boolean rightmost) {
         int child = node.childOf(key);
         boolean last = rightmost && child == node.size - 1;
-        if (node.bottom) {
+        if (node.hasLeafChildren) {
             int page = node.pages[child];
             writeToPage(page, key, last);
             int split = editor.splitPage;
@@ -136,10 +133,10 @@ public final class KeyIndex implements AutoCloseable {
             }
             return;
         }
-        Node below = node.nodes[child];
+        InnerNode below = node.nodes[child];
         write(below, key, last);
         if (below.isOverfull()) {
-            Node right = below.split();
+            InnerNode right = below.split();
             node.counts[child] = below.total();
             node.insertNode(child + 1, below.splitSeparator, right, right.total());
         } else {
@@ -150,7 +147,7 @@ public final class KeyIndex implements AutoCloseable {
     private void writeToPage(int page, byte[] key, boolean rightmost) {
         int slot = pages.find(page, key);
         previousWord = 0;
-        previousPlace = 0;
+        previousAddress = 0;
         editor.splitPage = LeafEditor.NO_PAGE;
         if (slot >= 0) {
             replace(page, slot);
@@ -165,9 +162,9 @@ public final class KeyIndex implements AutoCloseable {
 
     private void replace(int page, int slot) {
         long oldWord = pages.word(page, slot);
-        long oldPlace = pages.place(page, slot);
+        long oldAddress = pages.address(page, slot);
         if (ChangeWord.revision(oldWord) > ChangeWord.revision(newWord)) {
-            noteOlder(page, slot, ChangeWord.revision(newWord), newPlace);
+            updateOlderAddress(page, slot, ChangeWord.revision(newWord), newAddress);
             liveDelta = 0;
             return;
         }
@@ -175,16 +172,16 @@ public final class KeyIndex implements AutoCloseable {
         boolean exists = !ChangeWord.isTombstone(newWord);
         if (existed) {
             previousWord = oldWord;
-            previousPlace = oldPlace;
+            previousAddress = oldAddress;
             if (exists && version == 0) {
-                createRevision = pages.create(page, slot);
+                createRevision = pages.createRevision(page, slot);
                 int old = pages.version(page, slot);
                 version = old == SATURATED_VERSION ? old : old + 1;
             }
         }
-        // Of several changes in one transaction the last one is the state at that revision.
+        // If a transaction changes a key more than once, only its last change is indexed.
         if (ChangeWord.revision(oldWord) != ChangeWord.revision(newWord)) {
-            pages.setHistory(page, slot, history.push(pages.history(page, slot), oldWord, oldPlace));
+            pages.setHistory(page, slot, history.append(pages.history(page, slot), oldWord, oldAddress));
         }
         setNewest(page, slot);
         liveDelta = (exists ? 1 : 0) - (existed ? 1 : 0);
@@ -192,8 +189,8 @@ public final class KeyIndex implements AutoCloseable {
     }
 
     /**
-     * Notes how long the record of the last put is, which depends on what the index found. Where the index does not
-     * know the version it cannot know the length either: with a larger version the record may have a byte more.
+     * Sets the record length of the last put, which depends on the version that the put was assigned. The length stays
+     * unknown if the version is saturated, because the real version may need a longer varint.
      */
     void setLength(int bodyLength) {
         if (version != SATURATED_VERSION) {
@@ -209,35 +206,35 @@ public final class KeyIndex implements AutoCloseable {
             version = 1;
         }
         pages.setWord(page, slot, newWord);
-        pages.setPlace(page, slot, newPlace);
-        pages.setCreate(page, slot, createRevision);
+        pages.setAddress(page, slot, newAddress);
+        pages.setCreateRevision(page, slot, createRevision);
         pages.setVersion(page, slot, version);
     }
 
-    private static int narrow(long version) {
+    private static int saturate(long version) {
         return version >= Integer.toUnsignedLong(SATURATED_VERSION) ? SATURATED_VERSION : (int) version;
     }
 
-    // ---- reading
+    // ---- reads
 
-    /** The page that a key lies in if it is there. */
+    /** Returns the page whose key range contains the key. */
     private int pageOf(byte[] key) {
-        Node node = root;
-        while (!node.bottom) {
+        InnerNode node = root;
+        while (!node.hasLeafChildren) {
             node = node.nodes[node.childOf(key)];
         }
         return node.pages[node.childOf(key)];
     }
 
-    /** Place of the record that a key has at a revision, 0 if it does not exist there. */
+    /** Returns the address of a key's record at a revision, or 0 if the key does not exist at that revision. */
     long find(byte[] key, long revision) {
         int page = pageOf(key);
         int slot = pages.find(page, key);
-        return slot < 0 ? 0 : visible(page, slot, revision);
+        return slot < 0 ? 0 : addressAt(page, slot, revision);
     }
 
-    /** Change word of the newest change of a key at or below a revision, a tombstone too; 0 if none is known. */
-    long changeAt(byte[] key, long revision) {
+    /** Returns the word of a key's newest change at or below a revision, which may be a tombstone, or 0. */
+    long wordOf(byte[] key, long revision) {
         int page = pageOf(key);
         int slot = pages.find(page, key);
         return slot < 0 ? 0 : wordAt(page, slot, revision);
@@ -253,105 +250,107 @@ public final class KeyIndex implements AutoCloseable {
         return index < 0 ? 0 : history.word(list, index);
     }
 
-    /** Place of the record that a slot's key has at a revision, 0 if it does not exist there. */
-    long visible(int page, int slot, long revision) {
+    /** Returns the address of an entry's record at a revision, or 0 if the key does not exist at that revision. */
+    long addressAt(int page, int slot, long revision) {
         long word = pages.word(page, slot);
         if (ChangeWord.revision(word) <= revision) {
-            return ChangeWord.isTombstone(word) ? 0 : pages.place(page, slot);
+            return ChangeWord.isTombstone(word) ? 0 : pages.address(page, slot);
         }
         int list = pages.history(page, slot);
         if (list == 0) {
             return 0;
         }
         int index = history.floor(list, revision);
-        return index < 0 || ChangeWord.isTombstone(history.word(list, index)) ? 0 : history.place(list, index);
+        return index < 0 || ChangeWord.isTombstone(history.word(list, index)) ? 0 : history.address(list, index);
     }
 
-    /** Length of the record's body at the place that {@link #visible} tells, 0 if it is not known here. */
-    int visibleLength(int page, int slot, long revision) {
+    /** Returns the body length of the record at {@link #addressAt}, or 0 if it is unknown. */
+    int lengthAt(int page, int slot, long revision) {
         return ChangeWord.length(wordAt(page, slot, revision));
     }
 
-    /** Number of a key's list in {@link #history}; 0 if it has none. */
+    /** Returns the id of a key's history list, or 0 if it has none. */
     int historyOf(byte[] key) {
         int page = pageOf(key);
         int slot = pages.find(page, key);
         return slot < 0 ? 0 : pages.history(page, slot);
     }
 
-    /** Notes the place of a change if it is known; false if it is not, or not any more. */
-    boolean note(byte[] key, long revision, long place) {
+    /** Sets the address of a change; returns false if the change is not in the index. */
+    boolean updateAddress(byte[] key, long revision, long address) {
         int page = pageOf(key);
         int slot = pages.find(page, key);
         if (slot < 0 || ChangeWord.revision(pages.word(page, slot)) < revision) {
             return false;
         }
         if (ChangeWord.revision(pages.word(page, slot)) == revision) {
-            pages.setPlace(page, slot, place);
+            pages.setAddress(page, slot, address);
             return true;
         }
-        return noteOlder(page, slot, revision, place);
+        return updateOlderAddress(page, slot, revision, address);
     }
 
-    private boolean noteOlder(int page, int slot, long revision, long place) {
+    private boolean updateOlderAddress(int page, int slot, long revision, long address) {
         int list = pages.history(page, slot);
         int index = list == 0 ? -1 : history.floor(list, revision);
         if (index < 0 || ChangeWord.revision(history.word(list, index)) != revision) {
             return false;
         }
-        history.setPlace(list, index, place);
+        history.setAddress(list, index, address);
         return true;
     }
 
-    /** Whether a change is known, at this place. */
-    boolean holds(byte[] key, long revision, long place) {
-        return locate(key, revision, place, place);
+    /** Returns whether the index has the change at the given address. */
+    boolean contains(byte[] key, long revision, long address) {
+        return locate(key, revision, address, address);
     }
 
-    /** Notes that the record of a change has moved; false if the change is not known at the old place. */
-    boolean relocate(byte[] key, long revision, long oldPlace, long newPlace) {
-        return locate(key, revision, oldPlace, newPlace);
+    /**
+     * Updates the address of a moved record; returns false if the index does not have the change at the old address.
+     */
+    boolean relocate(byte[] key, long revision, long oldAddress, long newAddress) {
+        return locate(key, revision, oldAddress, newAddress);
     }
 
-    private boolean locate(byte[] key, long revision, long oldPlace, long newPlace) {
+    private boolean locate(byte[] key, long revision, long oldAddress, long newAddress) {
         int page = pageOf(key);
         int slot = pages.find(page, key);
         if (slot < 0) {
             return false;
         }
-        if (pages.place(page, slot) == oldPlace) {
-            if (newPlace != oldPlace) {
-                pages.setPlace(page, slot, newPlace);
+        if (pages.address(page, slot) == oldAddress) {
+            if (newAddress != oldAddress) {
+                pages.setAddress(page, slot, newAddress);
             }
             return true;
         }
         int list = pages.history(page, slot);
         int index = list == 0 ? -1 : history.floor(list, revision);
-        if (index < 0 || history.place(list, index) != oldPlace) {
+        if (index < 0 || history.address(list, index) != oldAddress) {
             return false;
         }
-        if (newPlace != oldPlace) {
-            history.setPlace(list, index, newPlace);
+        if (newAddress != oldAddress) {
+            history.setAddress(list, index, newAddress);
         }
         return true;
     }
 
-    /** Number of keys that exist now. */
+    /** Returns the number of live keys. */
     public int count() {
         return root.total();
     }
 
-    /** Number of keys from {@code from} to before {@code to} (null: to the end) that exist now. */
+    /** Returns the number of live keys in [from, to); a null {@code to} means no upper bound. */
     int count(byte[] from, byte @Nullable [] to) {
         int end = to == null ? count() : rank(to);
         return Math.max(0, end - rank(from));
     }
 
-    /** Number of existing keys before a key. */
+    /** Returns the number of live keys less than {@code key}. */
     private int rank(byte[] key) {
         int rank = 0;
-        Node node = root;
-        while (!node.bottom) {
+        InnerNode node = root;
+        while (!node.hasLeafChildren) {
             int child = node.childOf(key);
             rank += node.sum(child);
             node = node.nodes[child];

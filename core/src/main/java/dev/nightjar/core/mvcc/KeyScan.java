@@ -21,7 +21,7 @@ final class KeyScan extends EntryWalk {
     private final @Nullable ChangedKeys changed;
 
     private long count;
-    private long[] places = new long[16];
+    private long[] addresses = new long[16];
     private int[] lengths = new int[16];
     private boolean knowsLengths = true;
     private byte[][] keys = new byte[0][];
@@ -42,7 +42,7 @@ final class KeyScan extends EntryWalk {
     private record Bounds(byte[] from, byte @Nullable [] end) {}
 
     /** The places of a range, with some keys as they are at the revision after that one. */
-    static KeyScan places(
+    static KeyScan addresses(
             byte[] from, byte @Nullable [] end, long revision, long limit, @Nullable ChangedKeys changed) {
         return new KeyScan(new Bounds(from, end), revision, limit, false, changed);
     }
@@ -70,13 +70,13 @@ final class KeyScan extends EntryWalk {
         return size;
     }
 
-    long place(int index) {
-        return places[index];
+    long address(int index) {
+        return addresses[index];
     }
 
     /** Copies collected places. */
     void copyPlaces(int from, int count, long[] target, int at) {
-        System.arraycopy(places, from, target, at, count);
+        System.arraycopy(addresses, from, target, at, count);
     }
 
     /**
@@ -87,7 +87,7 @@ final class KeyScan extends EntryWalk {
         if (knowsLengths && !withoutValues) {
             System.arraycopy(lengths, 0, target, 0, size);
         } else {
-            table.lengths(places, size, withoutValues, target);
+            table.lengths(addresses, size, withoutValues, target);
         }
     }
 
@@ -106,24 +106,24 @@ final class KeyScan extends EntryWalk {
         ChangedKeys later = changed;
         boolean isLater = later != null && later.contains(index.pages().key(page, slot));
         long seen = isLater ? revision + 1 : revision;
-        long place = index.visible(page, slot, seen);
-        if (place == 0) {
+        long address = index.addressAt(page, slot, seen);
+        if (address == 0) {
             return;
         }
         count++;
         if (collected >= limit) {
             return;
         }
-        if (size == places.length) {
-            places = Arrays.copyOf(places, 2 * size);
+        if (size == addresses.length) {
+            addresses = Arrays.copyOf(addresses, 2 * size);
             lengths = Arrays.copyOf(lengths, 2 * size);
         }
-        places[size] = place;
-        lengths[size] = index.visibleLength(page, slot, seen);
+        addresses[size] = address;
+        lengths[size] = index.lengthAt(page, slot, seen);
         knowsLengths &= lengths[size] > 0;
         if (withKeys) {
             if (size >= keys.length) {
-                keys = Arrays.copyOf(keys, places.length);
+                keys = Arrays.copyOf(keys, addresses.length);
             }
             keys[size] = index.pages().key(page, slot);
         }

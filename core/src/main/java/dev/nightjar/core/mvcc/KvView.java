@@ -11,11 +11,11 @@ import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 
 /**
- * One KeyValue as it is stored: the encoded message lies in a mapped segment and is copied from there. Immutable; any
- * thread; valid, like the buffers that it returns, until the read that produced it ends.
+ * A zero-copy view of a stored KeyValue message. Immutable. The view and the buffers it returns are valid until the
+ * read that produced it ends.
  *
- * <p>Field order of the encoded message: key, create_revision, mod_revision, version, lease (if not 0), value (if not
- * empty). Numbers are decoded when they are asked for. Every method that exposes the value verifies its checksum.
+ * <p>The encoded fields are key, create_revision, mod_revision, version, lease (if not 0) and value (if not empty), in
+ * that order. Numbers are decoded on demand. Every method that exposes the value verifies its checksum.
  */
 public final class KvView {
 
@@ -46,7 +46,7 @@ public final class KvView {
     }
 
     public long createRevision() {
-        return number(TAG_CREATE);
+        return varintField(TAG_CREATE);
     }
 
     public long modRevision() {
@@ -54,15 +54,15 @@ public final class KvView {
     }
 
     public long version() {
-        return number(TAG_VERSION);
+        return varintField(TAG_VERSION);
     }
 
-    /** The lease that the key is attached to, 0 if none. */
+    /** Returns the id of the key's lease, or 0 if it has none. */
     public long lease() {
-        return number(TAG_LEASE);
+        return varintField(TAG_LEASE);
     }
 
-    /** A fresh copy of the key. */
+    /** Returns a copy of the key. */
     public byte[] key() {
         byte[] key = new byte[keyLength];
         MemorySegment.copy(memory, ValueLayout.JAVA_BYTE, start + 1 + Varint.size(keyLength), key, 0, keyLength);
@@ -73,33 +73,33 @@ public final class KvView {
         return prefixLength == length ? 0 : (int) Varint.read(memory, start + prefixLength + 1);
     }
 
-    /** The value, read-only, from position 0 to the limit. */
+    /** Returns the value as a read-only buffer. */
     public ByteBuffer value() {
         int valueLength = valueLength();
         return slice(length - valueLength, valueLength);
     }
 
-    /** Length of the encoded KeyValue in bytes. */
+    /** Returns the length of the encoded KeyValue. */
     public int encodedLength() {
         return length;
     }
 
-    /** Length in bytes of the encoded KeyValue without its value field, which comes last. */
+    /** Returns the length of the encoded KeyValue without its value field. */
     public int encodedLengthWithoutValue() {
         return prefixLength;
     }
 
-    /** The encoded KeyValue, read-only, from position 0 to the limit. */
+    /** Returns the encoded KeyValue as a read-only buffer. */
     public ByteBuffer encoded() {
         return slice(0, length);
     }
 
-    /** The same without the value field. */
+    /** Returns the encoded KeyValue without its value field as a read-only buffer. */
     public ByteBuffer encodedWithoutValue() {
         return slice(0, prefixLength);
     }
 
-    /** A copy of the encoded KeyValue, with or without the value field. */
+    /** Returns a copy of the encoded KeyValue, optionally without its value field. */
     public byte[] toByteArray(boolean withoutValue) {
         byte[] copy = new byte[withoutValue ? prefixLength : length];
         copyEncoded(copy, 0, copy.length);
@@ -117,22 +117,24 @@ public final class KvView {
 
     /** Compares values as unsigned bytes. */
     int compareValue(KvView other) {
-        int mine = valueLength();
-        int others = other.valueLength();
-        long from = start + length - mine;
-        long otherFrom = other.start + other.length - others;
-        long at = MemorySegment.mismatch(memory, from, from + mine, other.memory, otherFrom, otherFrom + others);
-        record.verifyBody(length - mine, (int) (at < 0 ? mine : Math.min(at + 1, mine)));
-        other.record.verifyBody(other.length - others, (int) (at < 0 ? others : Math.min(at + 1, others)));
-        if (at < 0 || at == mine || at == others) {
-            return Integer.compare(mine, others);
+        int ownLength = valueLength();
+        int otherLength = other.valueLength();
+        long from = start + length - ownLength;
+        long otherFrom = other.start + other.length - otherLength;
+        long offset = MemorySegment.mismatch(
+                memory, from, from + ownLength, other.memory, otherFrom, otherFrom + otherLength);
+        record.verifyBody(length - ownLength, (int) (offset < 0 ? ownLength : Math.min(offset + 1, ownLength)));
+        other.record.verifyBody(
+                other.length - otherLength, (int) (offset < 0 ? otherLength : Math.min(offset + 1, otherLength)));
+        if (offset < 0 || offset == ownLength || offset == otherLength) {
+            return Integer.compare(ownLength, otherLength);
         }
         return Integer.compare(
-                memory.get(ValueLayout.JAVA_BYTE, from + at) & 0xff,
-                other.memory.get(ValueLayout.JAVA_BYTE, otherFrom + at) & 0xff);
+                memory.get(ValueLayout.JAVA_BYTE, from + offset) & 0xff,
+                other.memory.get(ValueLayout.JAVA_BYTE, otherFrom + offset) & 0xff);
     }
 
-    /** The first bytes of the value as a number: where it differs, it orders as {@link #compareValue} does. */
+    /** Returns the first eight bytes of the value as a sort key that is consistent with {@link #compareValue}. */
     long valueHead() {
         int valueLength = valueLength();
         long from = start + length - valueLength;
@@ -149,16 +151,16 @@ public final class KvView {
         return memory.asSlice(start + from, count).asByteBuffer().asReadOnlyBuffer();
     }
 
-    /** The number with a tag, 0 if it is not there. */
-    private long number(byte tag) {
-        long at = start + 1 + Varint.size(keyLength) + keyLength;
+    /** Returns the varint field with the given tag, or 0 if it is absent. */
+    private long varintField(byte tag) {
+        long offset = start + 1 + Varint.size(keyLength) + keyLength;
         long end = start + prefixLength;
-        while (at < end) {
-            long value = Varint.read(memory, at + 1);
-            if (memory.get(ValueLayout.JAVA_BYTE, at) == tag) {
+        while (offset < end) {
+            long value = Varint.read(memory, offset + 1);
+            if (memory.get(ValueLayout.JAVA_BYTE, offset) == tag) {
                 return value;
             }
-            at += 1 + Varint.size(value);
+            offset += 1 + Varint.size(value);
         }
         return 0;
     }

@@ -7,22 +7,22 @@ package dev.nightjar.core.mvcc;
 import java.util.Arrays;
 
 /**
- * Rewrites leaves: inserting with or without a split, and merging. Used by the writer of the {@link KeyIndex} only,
- * under its lock; the results of the last operation stay in the fields.
+ * Inserts into, splits and merges leaf pages. Requires the index's write lock. To avoid allocation, the results of the
+ * last insert are left in fields.
  */
 final class LeafEditor {
 
     static final int NO_PAGE = -1;
 
-    /** A rewritten page that has less room than this is split instead: it would be rewritten again at once. */
+    /** A page that would have less free space after a rewrite is split instead, to avoid repeated rewrites. */
     private static final int MIN_SLACK_BYTES = 512;
-    /** A merge must leave this much room, for the same reason. */
+    /** Free space that a merge must leave, to avoid an immediate split. */
     private static final int MERGE_SLACK_BYTES = 1024;
 
     private static final int INITIAL_KEYS = 256;
 
     private final LeafPages pages;
-    /** Holds the old content while a page is rewritten. */
+    /** Holds the old content of a page during a rewrite. */
     private final int scratch;
 
     private byte[][] keys = new byte[INITIAL_KEYS][];
@@ -34,7 +34,7 @@ final class LeafEditor {
 
     int slot;
 
-    /** The page that was split off to the right, {@link #NO_PAGE} if none, and the smallest key that goes there. */
+    /** The new right sibling, or {@link #NO_PAGE} if there was no split, and the lower bound of its keys. */
     int splitPage;
 
     byte[] separator = {};
@@ -45,43 +45,44 @@ final class LeafEditor {
     }
 
     /**
-     * Inserts a key that is not there; its payload is to be set at {@link #page} and {@link #slot} afterwards.
+     * Inserts a new key. The caller then sets its payload at {@link #page} and {@link #slot}.
      *
-     * @param rightmost whether no page lies to the right: keys that arrive in order then leave full pages behind
+     * @param rightmost whether this is the last page; if so, ascending inserts leave full pages
      */
-    void insert(int target, int at, byte[] key, boolean rightmost) {
-        int longKey = key.length > LeafPages.MAX_INLINE_KEY ? pages.longKeys().add(key) : -1;
+    void insert(int target, int position, byte[] key, boolean rightmost) {
+        int longKey =
+                key.length > LeafPages.MAX_INLINE_KEY_BYTES ? pages.longKeys().add(key) : -1;
         splitPage = NO_PAGE;
         page = target;
-        slot = at;
-        if (pages.sharesPrefix(target, key) && pages.hasRoom(target, key)) {
-            pages.insert(target, at, key, longKey);
+        slot = position;
+        if (pages.sharesPrefix(target, key) && pages.fits(target, key)) {
+            pages.insert(target, position, key, longKey);
             return;
         }
         count = 0;
-        gather(target, 0, at);
+        bufferKeys(target, 0, position);
         add(key, longKey);
-        gather(target, at, pages.count(target));
+        bufferKeys(target, position, pages.count(target));
         if (bytes(0, count) + MIN_SLACK_BYTES <= LeafPages.PAGE_BYTES) {
-            rewrite(target, 0, count, at);
+            rewrite(target, 0, count, position);
             return;
         }
-        int split = splitPoint(at, rightmost);
+        int split = splitPoint(position, rightmost);
         splitPage = pages.allocate();
         separator = separator(keys[split - 1], keys[split]);
-        split(target, split, at);
+        split(target, split, position);
         Arrays.fill(keys, 0, count, null);
     }
 
-    /** Moves all slots of {@code right}, the next page, into {@code left} if they fit, and tells whether they did. */
+    /** Moves all slots of {@code right} into its left sibling and returns true, or returns false if they do not fit. */
     boolean merge(int left, int right) {
         if (pages.usedBytes(left) + pages.usedBytes(right) > 2 * LeafPages.PAGE_BYTES - MERGE_SLACK_BYTES) {
             return false;
         }
         count = 0;
-        gather(left, 0, pages.count(left));
+        bufferKeys(left, 0, pages.count(left));
         int moved = count;
-        gather(right, 0, pages.count(right));
+        bufferKeys(right, 0, pages.count(right));
         boolean fits = bytes(0, count) + MERGE_SLACK_BYTES <= LeafPages.PAGE_BYTES;
         if (fits) {
             copyToScratch(left);
@@ -98,9 +99,9 @@ final class LeafEditor {
         return fits;
     }
 
-    // ---- the gathered keys
+    // ---- the key buffer
 
-    private void gather(int source, int from, int to) {
+    private void bufferKeys(int source, int from, int to) {
         for (int i = from; i < to; i++) {
             add(pages.key(source, i), pages.longKey(source, i));
         }
@@ -116,10 +117,10 @@ final class LeafEditor {
     }
 
     /**
-     * Length of the prefix with which the gathered keys take least room, so that keys which fitted a page fit it
-     * whatever prefix it had. A byte of it is stored once and saves one of each key that is longer than it by more than
-     * the head which every slot has: it is worth it as long as that are two keys. One key alone gets no prefix that the
-     * next one would break.
+     * Returns the prefix length that minimizes the size of the buffered keys, so that keys which fit a page before a
+     * rewrite also fit after it. A prefix byte is stored once and saves one byte for each key whose suffix is longer
+     * than the slot's head, so it pays off while there are at least two such keys. A single key gets no prefix, because
+     * the next insert would probably invalidate it.
      */
     private int prefixOf(int from, int to) {
         if (to - from < 2) {
@@ -133,7 +134,7 @@ final class LeafEditor {
             longest = Math.max(longest, length);
         }
         int common = KeyBytes.commonPrefix(keys[from], keys[to - 1]);
-        return Math.min(Math.min(common, LeafPages.MAX_INLINE_KEY), Math.max(0, second - LeafPages.HEAD_BYTES));
+        return Math.min(Math.min(common, LeafPages.MAX_INLINE_KEY_BYTES), Math.max(0, second - LeafPages.HEAD_BYTES));
     }
 
     private int bytes(int from, int to) {
@@ -161,12 +162,11 @@ final class LeafEditor {
         if (bytes(0, split) <= LeafPages.PAGE_BYTES && bytes(split, count) <= LeafPages.PAGE_BYTES) {
             return split;
         }
-        // Only a key without the common prefix can do that, and it is the first or the last: leave the others as
-        // they were.
+        // The new key lacks the common prefix, so it is the first or the last. Give it a page of its own.
         return inserted == 0 ? 1 : count - 1;
     }
 
-    /** The shortest key above {@code left} and not above {@code right}. */
+    /** Returns the shortest key in (left, right]. */
     private static byte[] separator(byte[] left, byte[] right) {
         return Arrays.copyOf(right, KeyBytes.commonPrefix(left, right) + 1);
     }
@@ -178,7 +178,7 @@ final class LeafEditor {
                 .put(LeafPages.base(scratch), pages.slab(source), LeafPages.base(source), LeafPages.PAGE_BYTES);
     }
 
-    /** Fills an emptied page with the gathered keys {@code from} to {@code to}; payloads are to be moved then. */
+    /** Clears a page and fills it with the buffered keys in [from, to). The caller then moves the payloads. */
     private void fill(int target, int from, int to, int prefix) {
         pages.clear(target);
         pages.setPrefix(target, keys[from], prefix);

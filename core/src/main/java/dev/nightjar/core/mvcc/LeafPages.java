@@ -10,39 +10,37 @@ import java.util.Arrays;
 import java.util.concurrent.Executor;
 
 /**
- * The leaves of the {@link KeyIndex}: pages of 4 KB outside the heap, where the collector does not have to walk through
- * millions of entries. Guarded by the index's lock. They are buffers: code that is not compiled yet, as at a start, is
- * slow with a {@code MemorySegment}.
+ * The leaves of the {@link KeyIndex}: 4 KiB pages, kept off-heap so that the GC does not trace millions of entries.
+ * Guarded by the index's lock. Pages are accessed through {@code ByteBuffer} because {@code MemorySegment} is slow
+ * before JIT compilation, which matters at startup.
  *
  * <pre>
- *   page   0  number of slots (2)     2  prefix length (2)     4  prefix offset (2)
- *          6  start of the heap (2)   8  dead bytes in it (2) 10  live slots (2)     12  zero (4)
- *         16  slots, ascending by key; then free space; then the heap, which grows towards the slots
- *
+ *   page   0  slot count (2)          2  prefix length (2)     4  prefix offset (2)
+ *          6  heap start (2)          8  dead heap bytes (2)  10  live slots (2)       12  zero (4)
+ *         16  slots in key order; free space; the heap, which grows towards the slots
  *   slot   0  suffix offset (2)       2  suffix length (2)     4  head: first 4 bytes of the suffix (4)
- *          8  history (4)            12  version (4)          16  change word (8)
- *         24  create revision (8)    32  place (8)
+ *          8  history list (4)       12  version (4)          16  change word (8)
+ *         24  create revision (8)    32  record address (8)
  * </pre>
- *
- * All keys of a page begin with its prefix, which is kept once; a slot's suffix is the rest of the key. The head
- * decides most comparisons without a look into the heap, which holds the suffix from its fifth byte on. A key longer
- * than {@link #MAX_INLINE_KEY} lies in {@link LongKeys}; its heap entry is its number there.
+ * The common prefix of a page's keys is stored once, and each slot holds the remaining suffix. The head decides most
+ * comparisons; the rest of the suffix is in the page's heap. A key longer than {@link #MAX_INLINE_KEY_BYTES} is stored
+ * in {@link LongKeys}, and its heap entry is its id there.
  */
 final class LeafPages implements AutoCloseable {
 
     static final int PAGE_BYTES = 4096;
     static final int HEADER_BYTES = 16;
     static final int SLOT_BYTES = 40;
-    /** At least three keys fit a page, whatever they look like; without that a split could fail. */
-    static final int MAX_INLINE_KEY = 1000;
+    /** Ensures that any three keys fit in a page, so that a split always succeeds. */
+    static final int MAX_INLINE_KEY_BYTES = 1000;
 
     static final int HEAD_BYTES = 4;
     static final int LONG_KEY = 0xffff;
 
-    /** The first slab is there from the start, so it is a small one. */
-    private static final int PAGES_IN_SLAB = 64;
+    /** Small, because even an empty index allocates one slab. */
+    private static final int PAGES_PER_SLAB = 64;
 
-    private final SlabMaker maker = new SlabMaker((long) PAGES_IN_SLAB * PAGE_BYTES, PAGE_BYTES);
+    private final SlabAllocator allocator = new SlabAllocator((long) PAGES_PER_SLAB * PAGE_BYTES, PAGE_BYTES);
     private final LongKeys longKeys = new LongKeys();
     private ByteBuffer[] slabs = new ByteBuffer[0];
     private int[] free = new int[16];
@@ -51,15 +49,15 @@ final class LeafPages implements AutoCloseable {
 
     // ---- pages
 
-    /** A page without slots. */
+    /** Allocates an empty page. */
     int allocate() {
         int page;
         if (freeCount > 0) {
             page = free[--freeCount];
         } else {
-            if (allocated == slabs.length * PAGES_IN_SLAB) {
+            if (allocated == slabs.length * PAGES_PER_SLAB) {
                 slabs = Arrays.copyOf(slabs, slabs.length + 1);
-                slabs[slabs.length - 1] = maker.next().asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
+                slabs[slabs.length - 1] = allocator.next().asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
             }
             page = allocated++;
         }
@@ -67,13 +65,13 @@ final class LeafPages implements AutoCloseable {
         return page;
     }
 
-    /** Lets another thread get memory until {@link #stopAhead}; it may do so late or never. */
-    void makeAhead(Executor helper) {
-        maker.makeAhead(helper);
+    /** Lets another thread get memory until {@link #stopPreallocation}; it may do so late or never. */
+    void startPreallocation(Executor executor) {
+        allocator.startPreallocation(executor);
     }
 
-    void stopAhead() {
-        maker.stopAhead();
+    void stopPreallocation() {
+        allocator.stopPreallocation();
     }
 
     void free(int page) {
@@ -83,9 +81,9 @@ final class LeafPages implements AutoCloseable {
         free[freeCount++] = page;
     }
 
-    /** Bytes outside the heap that are taken. */
+    /** Returns the off-heap bytes allocated. */
     long memoryBytes() {
-        return (long) slabs.length * PAGES_IN_SLAB * PAGE_BYTES;
+        return (long) slabs.length * PAGES_PER_SLAB * PAGE_BYTES;
     }
 
     LongKeys longKeys() {
@@ -101,16 +99,16 @@ final class LeafPages implements AutoCloseable {
     }
 
     ByteBuffer slab(int page) {
-        return slabs[page / PAGES_IN_SLAB];
+        return slabs[page / PAGES_PER_SLAB];
     }
 
     static int base(int page) {
-        return page % PAGES_IN_SLAB * PAGE_BYTES;
+        return page % PAGES_PER_SLAB * PAGE_BYTES;
     }
 
     @Override
     public void close() {
-        maker.close();
+        allocator.close();
     }
 
     // ---- page header
@@ -131,7 +129,7 @@ final class LeafPages implements AutoCloseable {
         setU16(page, 10, live(page) + delta);
     }
 
-    /** Bytes that slots, suffixes and prefix take. */
+    /** Returns the bytes used by the header, slots, suffixes and prefix. */
     int usedBytes(int page) {
         return PAGE_BYTES - u16(page, 6) - u16(page, 8) + HEADER_BYTES + count(page) * SLOT_BYTES;
     }
@@ -174,20 +172,20 @@ final class LeafPages implements AutoCloseable {
         slab(page).putLong(slot(page, slot) + 16, word);
     }
 
-    long create(int page, int slot) {
+    long createRevision(int page, int slot) {
         return slab(page).getLong(slot(page, slot) + 24);
     }
 
-    void setCreate(int page, int slot, long revision) {
+    void setCreateRevision(int page, int slot, long revision) {
         slab(page).putLong(slot(page, slot) + 24, revision);
     }
 
-    long place(int page, int slot) {
+    long address(int page, int slot) {
         return slab(page).getLong(slot(page, slot) + 32);
     }
 
-    void setPlace(int page, int slot, long place) {
-        slab(page).putLong(slot(page, slot) + 32, place);
+    void setAddress(int page, int slot, long address) {
+        slab(page).putLong(slot(page, slot) + 32, address);
     }
 
     /** Copies everything but the key from one slot to another. */
@@ -195,9 +193,9 @@ final class LeafPages implements AutoCloseable {
         slab(toPage).put(slot(toPage, toSlot) + 8, slab(fromPage), slot(fromPage, fromSlot) + 8, SLOT_BYTES - 8);
     }
 
-    // ---- copies
+    // ---- index snapshots
 
-    /** Copies a page, without the free space in it. */
+    /** Writes a page, omitting its free space. */
     void copyTo(int page, ByteBuffer target) {
         ByteBuffer slab = slab(page);
         int slotsEnd = HEADER_BYTES + count(page) * SLOT_BYTES;
@@ -208,15 +206,15 @@ final class LeafPages implements AutoCloseable {
         target.position(at + slotsEnd + PAGE_BYTES - heap);
     }
 
-    /** Whether a copied page has no slots. */
+    /** Returns whether a page written by {@link #copyTo} has no slots. */
     static boolean isEmptyCopy(ByteBuffer copies, int position) {
         return copies.getShort(position) == 0;
     }
 
     /**
-     * A new page with the content of a copied one; numbers of histories and long keys are those of the old one.
+     * Loads a page written by {@link #copyTo}. The caller must replace its stale history and long key ids.
      *
-     * @throws IllegalStateException if it is no such copy
+     * @throws IllegalStateException if the page is malformed
      */
     int copyFrom(ByteBuffer source) {
         int slotsEnd = HEADER_BYTES + Short.toUnsignedInt(source.getShort(source.position())) * SLOT_BYTES;
@@ -234,7 +232,7 @@ final class LeafPages implements AutoCloseable {
         return page;
     }
 
-    /** Replaces the number of a slot's key in {@link LongKeys}. */
+    /** Replaces a slot's id in {@link LongKeys}. */
     void setLongKey(int page, int slot, int longKey) {
         ByteBuffer slab = slab(page);
         int offset = Short.toUnsignedInt(slab.getShort(slot(page, slot)));
@@ -243,7 +241,7 @@ final class LeafPages implements AutoCloseable {
 
     // ---- keys
 
-    /** A copy of the key of a slot. */
+    /** Returns the key of a slot. */
     byte[] key(int page, int slot) {
         ByteBuffer slab = slab(page);
         int base = base(page);
@@ -267,7 +265,7 @@ final class LeafPages implements AutoCloseable {
         return key;
     }
 
-    /** The slot of a key, or {@code -1 - slot} of the first key behind it. */
+    /** Returns the slot of a key, or {@code -1 - insertionPoint} if it is absent. */
     int find(int page, byte[] key) {
         ByteBuffer slab = slab(page);
         int base = base(page);
@@ -287,7 +285,7 @@ final class LeafPages implements AutoCloseable {
             int at = base + HEADER_BYTES + middle * SLOT_BYTES;
             int order = Integer.compareUnsigned(slab.getInt(at + 4), head);
             if (order == 0) {
-                order = compareRest(slab, base, at, key, prefix);
+                order = compareSuffix(slab, base, at, key, prefix);
             }
             if (order == 0) {
                 return middle;
@@ -301,7 +299,7 @@ final class LeafPages implements AutoCloseable {
         return -1 - low;
     }
 
-    private int compareRest(ByteBuffer slab, int base, int slotAt, byte[] key, int prefix) {
+    private int compareSuffix(ByteBuffer slab, int base, int slotAt, byte[] key, int prefix) {
         int length = Short.toUnsignedInt(slab.getShort(slotAt + 2));
         int offset = Short.toUnsignedInt(slab.getShort(slotAt));
         if (length == LONG_KEY) {
@@ -311,36 +309,36 @@ final class LeafPages implements AutoCloseable {
         if (length > HEAD_BYTES && keyLength > HEAD_BYTES) {
             return KeyBytes.compare(slab, base + offset, length - HEAD_BYTES, key, prefix + HEAD_BYTES);
         }
-        // The heads are equal, so the shorter key is the start of the longer one.
+        // The heads are equal, so the shorter key is a prefix of the longer one.
         return Integer.compare(length, keyLength);
     }
 
-    // ---- changes of a page
+    // ---- page updates
 
-    /** Begins to fill an empty page. */
+    /** Sets the prefix of an empty page. */
     void setPrefix(int page, byte[] key, int length) {
         setU16(page, 2, length);
         setU16(page, 4, length == 0 ? 0 : store(page, key, 0, length));
     }
 
-    /** Whether a key begins with the page's prefix. */
+    /** Returns whether a key starts with the page's prefix. */
     boolean sharesPrefix(int page, byte[] key) {
         int prefix = prefixLength(page);
         return prefix == 0 || KeyBytes.comparePrefix(slab(page), base(page) + u16(page, 4), prefix, key) == 0;
     }
 
-    /** Bytes of heap that a key with {@code prefix} bytes in common takes. */
+    /** Returns the heap bytes that a key needs in a page with the given prefix length. */
     static int heapBytes(byte[] key, int prefix) {
-        return key.length > MAX_INLINE_KEY ? Integer.BYTES : Math.max(0, key.length - prefix - HEAD_BYTES);
+        return key.length > MAX_INLINE_KEY_BYTES ? Integer.BYTES : Math.max(0, key.length - prefix - HEAD_BYTES);
     }
 
-    /** Whether a key that shares the prefix fits without rebuilding the page. */
-    boolean hasRoom(int page, byte[] key) {
+    /** Returns whether a key that shares the prefix fits without rewriting the page. */
+    boolean fits(int page, byte[] key) {
         int freeBytes = u16(page, 6) - HEADER_BYTES - count(page) * SLOT_BYTES;
         return freeBytes >= SLOT_BYTES + heapBytes(key, prefixLength(page));
     }
 
-    /** Inserts a slot for a key, which fits; its payload is to be set then. */
+    /** Inserts a slot for a key that fits. The caller then sets its payload. */
     void insert(int page, int slot, byte[] key, int longKey) {
         ByteBuffer slab = slab(page);
         int count = count(page);
@@ -365,7 +363,7 @@ final class LeafPages implements AutoCloseable {
         slab.putInt(at + 4, KeyBytes.head(key, prefix));
     }
 
-    /** The number of a slot's key in {@link LongKeys}, -1 if the key lies in the page. */
+    /** Returns the id of a slot's key in {@link LongKeys}, or -1 if the key is inline. */
     int longKey(int page, int slot) {
         int at = slot(page, slot);
         ByteBuffer slab = slab(page);
@@ -374,7 +372,7 @@ final class LeafPages implements AutoCloseable {
                 : -1;
     }
 
-    /** Removes a slot; what it referred to has been released. */
+    /** Removes a slot whose history list and long key have already been released. */
     void remove(int page, int slot) {
         ByteBuffer slab = slab(page);
         int count = count(page);

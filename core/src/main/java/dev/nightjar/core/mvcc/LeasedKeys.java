@@ -17,7 +17,7 @@ public final class LeasedKeys extends EntryWalk {
         void visit(byte[] key, long lease);
     }
 
-    private record Found(byte[] key, long place) {}
+    private record Found(byte[] key, long address) {}
 
     private final List<Found> found = new ArrayList<>();
 
@@ -29,14 +29,14 @@ public final class LeasedKeys extends EntryWalk {
     void see(KeyIndex index, int page, int slot) {
         long word = index.pages().word(page, slot);
         if (!ChangeWord.isTombstone(word) && ChangeWord.isLeased(word)) {
-            found.add(new Found(index.pages().key(page, slot), index.pages().place(page, slot)));
+            found.add(new Found(index.pages().key(page, slot), index.pages().address(page, slot)));
         }
     }
 
     /** Shows what the last chunk had, for which the records are read. */
     void show(RecordStore.Places records, Visitor visitor) {
         for (Found key : found) {
-            visitor.visit(key.key, RangeReader.view(records, key.place).lease());
+            visitor.visit(key.key, RangeReader.view(records, key.address).lease());
         }
         found.clear();
     }

@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Keys that are too long for an index page, by number. Guarded by the index's lock. */
+/** On-heap storage, by id, for keys that are too long for a page. */
 final class LongKeys {
 
     private static final byte[] NONE = {};
@@ -16,7 +16,7 @@ final class LongKeys {
     private final List<byte[]> keys = new ArrayList<>();
     private final List<Integer> free = new ArrayList<>();
 
-    /** Any thread may read it. */
+    /** Readable without the index's lock. */
     private final AtomicLong bytes = new AtomicLong();
 
     long bytes() {
@@ -29,18 +29,18 @@ final class LongKeys {
             keys.add(key);
             return keys.size() - 1;
         }
-        int number = free.removeLast();
-        keys.set(number, key);
-        return number;
+        int id = free.removeLast();
+        keys.set(id, key);
+        return id;
     }
 
-    byte[] get(int number) {
-        return keys.get(number);
+    byte[] get(int id) {
+        return keys.get(id);
     }
 
-    void remove(int number) {
-        bytes.addAndGet(-keys.set(number, NONE).length);
-        free.add(number);
+    void remove(int id) {
+        bytes.addAndGet(-keys.set(id, NONE).length);
+        free.add(id);
     }
 
     int count() {

@@ -7,30 +7,28 @@ package dev.nightjar.core.mvcc;
 import java.nio.ByteBuffer;
 
 /**
- * A part of an answer that is copied piece by piece, and has a length that is known before the first. One thread at a
- * time, except for {@link #holdsCompaction}.
+ * A part of a response whose length is known in advance and which is copied out in chunks. Not thread-safe, except for
+ * {@link #holdsCompaction}.
  */
 public interface LongRead extends AutoCloseable {
 
-    /** Bytes of the whole part. */
+    /** Returns the total length in bytes. */
     long bytes();
 
-    /** Whether everything has been copied. */
+    /** Returns whether all bytes have been copied. */
     boolean isDone();
 
     /**
-     * Copies on, as much as there is room for. May stop a few bytes earlier.
+     * Copies the next chunk. May leave a few bytes of the buffer unused.
      *
-     * @param target direct; filled from its position on, with at least {@link RangeCursor#MAX_HEAD_BYTES} bytes of room
+     * @param target a direct buffer with at least {@link RangeCursor#MAX_HEAD_BYTES} remaining
      */
     void copy(ByteBuffer target);
 
-    /**
-     * Whether a compaction waits for this read, or the read keeps the disk space of deleted files in use. Any thread.
-     */
+    /** Returns whether this read delays a compaction or keeps deleted files on disk. Thread-safe. */
     boolean holdsCompaction();
 
-    /** Lets go of everything. Further calls do nothing. */
+    /** Releases all resources. Idempotent. */
     @Override
     void close();
 }

@@ -22,20 +22,19 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys and their history. The apply thread writes; any thread reads, at the published revision; one maintenance
- * thread compacts.
+ * The multi-version key-value store, equivalent to etcd's {@code mvcc.store}. The apply thread writes, any thread reads
+ * at the published revision, and one maintenance thread {@linkplain #compaction compacts}.
+ *
+ * <p>Writes are batched:
  *
  * <pre>
- *   apply thread      begin … put, delete … end      any number of transactions: index and frame under construction
- *                     commit                         one write: all of it is on disk, nobody sees it yet
- *                     publish                        readers see it
- *
- *   currentRevision   moves with end
- *   publishedRevision, compactedRevision, appliedIndex, keyCount   move with publish, together
+ *   begin, put, delete, end    any number of transactions update the index and the pending frame;
+ *                              end advances currentRevision
+ *   commit                     appends the frame to the log in one write
+ *   publish                    atomically advances publishedRevision, compactedRevision, appliedIndex and keyCount
  * </pre>
- *
- * The index is ahead of what readers may see. They do not notice, because they read at a revision: an entry with a
- * newer change leads them to the older one.
+ * The index is thus ahead of the published revision. Readers are unaffected, because they read at a revision and skip
+ * newer changes.
  */
 public final class MvccStore implements AutoCloseable {
 
@@ -52,13 +51,13 @@ public final class MvccStore implements AutoCloseable {
     /**
      * What is written to: a later one than readers see only from {@link #install} to {@link #publish}. Apply thread.
      */
-    private StoreState written;
+    private StoreState writeState;
 
     private MvccStore(StoreState state, BatchGate gate, Executor background) {
         this.replaced = new ReplacedStates(background);
         this.gate = gate;
         this.state = state;
-        this.written = state;
+        this.writeState = state;
     }
 
     /**
@@ -76,56 +75,56 @@ public final class MvccStore implements AutoCloseable {
     /**
      * The same with some help.
      *
-     * @param helper runs short tasks beside the caller, late if it has to
+     * @param executor runs short tasks beside the caller, late if it has to
      */
-    public static MvccStore open(RecordStore records, Executor helper, RowTable... tables) throws IOException {
+    public static MvccStore open(RecordStore records, Executor executor, RowTable... tables) throws IOException {
         BatchGate gate = new BatchGate();
-        return new MvccStore(StoreState.open(records, gate, helper, tables), gate, helper);
+        return new MvccStore(StoreState.open(records, gate, executor, tables), gate, executor);
     }
 
     // ---- any thread
 
-    /** The newest revision that can be read. */
+    /** Returns the newest readable revision. */
     public long publishedRevision() {
         return state.publishedRevision();
     }
 
-    /** Revisions below this one cannot be read any more; -1 if there was no compaction. */
+    /** Returns the oldest readable revision, or -1 if the store has never been compacted. */
     public long compactedRevision() {
         return state.compactedRevision();
     }
 
-    /** Log index of the newest command whose effects are published. */
+    /** Returns the Raft index of the last published command. */
     public long appliedIndex() {
         return state.visible().appliedIndex();
     }
 
-    /** Log term of that command. */
+    /** Returns the Raft term of the last published command. */
     public long appliedTerm() {
         return state.visible().appliedTerm();
     }
 
-    /** Number of keys that exist at the published revision. */
+    /** Returns the number of keys at the published revision. */
     public long keyCount() {
         return state.keyCount();
     }
 
-    /** Bytes of the keys that are too long for the off-heap index and are kept on the heap. */
+    /** Returns the size of the keys that are too long for the off-heap index and are kept on the heap. */
     public long heapBytes() {
         return state.index().pages().longKeys().bytes();
     }
 
-    /** Bytes of all records on disk. */
+    /** Returns the size of the log on disk. */
     public long sizeBytes() {
         return state.records().sizeBytes();
     }
 
-    /** Bytes of files that have been deleted, but whose room comes back only when nobody can read them any more. */
+    /** Returns the size of deleted files whose disk space is still held by readers. */
     public long removedBytes() {
         return state.records().removedBytes() + replaced.diskBytes();
     }
 
-    /** Bytes of the records that a reader can still reach. */
+    /** Returns the size of the records that are still readable. */
     public long sizeInUseBytes() {
         return state.sizeInUseBytes();
     }
@@ -133,8 +132,8 @@ public final class MvccStore implements AutoCloseable {
     /**
      * Reads a small range and copies the result to the heap.
      *
-     * @throws RevisionCompactedException if the asked revision is below the compacted one
-     * @throws FutureRevisionException if the asked revision is above the published one
+     * @throws RevisionCompactedException if the revision has been compacted
+     * @throws FutureRevisionException if the revision is above the published revision
      */
     public RangeResult range(RangeQuery query) {
         return range(query, RangeResult::copyToHeap);
@@ -151,28 +150,29 @@ public final class MvccStore implements AutoCloseable {
         }
     }
 
-    /** Whether the number of keys in a range is known at once at the published revision; if not, it takes a walk. */
-    public boolean countsQuickly() {
+    /** Returns whether a range can currently be counted at the published revision without scanning it. */
+    public boolean canCountWithoutScan() {
         return !state.unpublished().isLost();
     }
 
     /**
-     * Finds and measures the answer to a range of any length; to be closed.
+     * Opens a cursor over a range of any size. The caller must close it.
      *
-     * @param budget for what an answer takes that is not in the order of keys
-     * @throws RevisionCompactedException as {@link #range}
-     * @throws FutureRevisionException as {@link #range}
-     * @throws ReadTooLargeException if the budget has no room
+     * @param budget charged for the memory needed to sort the result
+     * @throws RevisionCompactedException if the revision has been compacted
+     * @throws FutureRevisionException if the revision is above the published revision
+     * @throws ReadTooLargeException if the budget is exhausted
      */
     public RangeCursor cursor(RangeQuery query, ResponseBudget budget) {
         return cursor(query).measure(budget);
     }
 
     /**
-     * Keeps a revision from compaction, also one that is written but not published yet; to be closed.
+     * Opens a view that protects a revision, which need not be published yet, from compaction. The caller must close
+     * it.
      *
-     * @param revision 0 for the published one
-     * @throws RevisionCompactedException if the revision is below the compacted one
+     * @param revision 0 for the published revision
+     * @throws RevisionCompactedException if the revision has been compacted
      */
     public ReadView view(long revision) {
         try (ReadScope scope = openScope()) {
@@ -181,21 +181,21 @@ public final class MvccStore implements AutoCloseable {
     }
 
     /**
-     * Looks at the store while all that has been written is published, so that keys, rows and revision belong together.
-     * Writes wait for the end of it, and this for that of a batch. Not on the apply thread.
+     * Runs an action while no batch is in progress, so that it sees keys, rows and revision in a consistent state.
+     * Blocks writes until the action returns. Must not be called on the apply thread.
      *
-     * @throws StoreBusyException if a batch does not end
+     * @throws StoreBusyException if the current batch does not finish in time
      */
-    public <T> T betweenBatches(Supplier<T> look) {
-        return gate.between(look);
+    public <T> T betweenBatches(Supplier<T> action) {
+        return gate.between(action);
     }
 
     /**
-     * {@link #cursor} for an answer that takes a look at few keys only; null if it takes more than {@code mostKeys}, or
-     * if that is not known at once. Finding that out is cheap.
+     * Like {@link #cursor}, but returns null without scanning if the query would, or might, visit more than
+     * {@code maxKeys} keys.
      */
-    public @Nullable RangeCursor shortCursor(RangeQuery query, long mostKeys, ResponseBudget budget) {
-        RangeCursor cursor = cursor(query).lookingAtMost(mostKeys).measure(budget);
+    public @Nullable RangeCursor shortCursor(RangeQuery query, long maxKeys, ResponseBudget budget) {
+        RangeCursor cursor = cursor(query).lookingAtMost(maxKeys).measure(budget);
         if (cursor.gaveUp()) {
             cursor.close();
             return null;
@@ -204,16 +204,16 @@ public final class MvccStore implements AutoCloseable {
     }
 
     /**
-     * Finds and measures the first keys of a range, in key order; to be closed.
+     * Opens a cursor over the first keys of a range, in key order. The caller must close it.
      *
-     * @param query without filter, with a limit up to {@link RangeCursor#KEPT_PLACES}
-     * @param targetBytes where the piece ends, with the key that brings it there
-     * @param counts whether the count of the whole range is wanted
-     * @throws RevisionCompactedException as {@link #range}
-     * @throws FutureRevisionException as {@link #range}
+     * @param query has no filter, and a limit of at most {@link RangeCursor#KEPT_PLACES}
+     * @param targetBytes the chunk ends with the key that makes it reach this size
+     * @param withCount whether to count the whole range
+     * @throws RevisionCompactedException if the revision has been compacted
+     * @throws FutureRevisionException if the revision is above the published revision
      */
-    public RangeCursor piece(RangeQuery query, long targetBytes, boolean counts) {
-        return cursor(query).measurePiece(targetBytes, counts);
+    public RangeCursor piece(RangeQuery query, long targetBytes, boolean withCount) {
+        return cursor(query).measurePiece(targetBytes, withCount);
     }
 
     private RangeCursor cursor(RangeQuery query) {
@@ -222,15 +222,15 @@ public final class MvccStore implements AutoCloseable {
     }
 
     /**
-     * Digests the keys and their history up to a revision; up to one below 0 there is none. Of the ten newest
-     * compactions the hash is known, and covers what each of them took away. Otherwise everything up to the revision is
-     * read.
+     * Returns the hash of the history up to a revision, like etcd's {@code HashByRev}. For the revisions of the last
+     * ten compactions this is the stored hash of the history before that compaction. Otherwise it is computed by
+     * reading the history.
      *
-     * @param revision 0 for the published one, which is read even if it has been compacted to
-     * @param canceled looked at every few milliseconds: whether nobody wants the hash any more
-     * @throws RevisionCompactedException as {@link #range}
-     * @throws FutureRevisionException as {@link #range}
-     * @throws java.util.concurrent.CancellationException if nobody wanted it any more
+     * @param revision 0 for the published revision, whose hash is then always computed
+     * @param canceled polled every few milliseconds
+     * @throws RevisionCompactedException if the revision has been compacted
+     * @throws FutureRevisionException if the revision is above the published revision
+     * @throws java.util.concurrent.CancellationException if {@code canceled} returned true
      */
     public KvHash hash(long revision, BooleanSupplier canceled) {
         try (ReadScope scope = openScope()) {
@@ -238,7 +238,7 @@ public final class MvccStore implements AutoCloseable {
         }
     }
 
-    /** The same without what is known of compactions: from equal histories, compacted to one revision, equal hashes. */
+    /** Like {@link #hash}, but always computed. Stores with the same history and compacted revision agree on it. */
     public KvHash computeHash(long revision, BooleanSupplier canceled) {
         try (ReadScope scope = openScope()) {
             return scope.state().computeHash(revision, canceled);
@@ -246,17 +246,16 @@ public final class MvccStore implements AutoCloseable {
     }
 
     /**
-     * Makes everything written so far durable.
+     * Makes all committed batches durable.
      *
-     * @return the applied index that survives a power loss from now on
+     * @return the applied index that now survives a power loss
      */
     public long sync() throws IOException {
         return state.records().sync();
     }
 
     /**
-     * The physical side of compaction, and the image of the index: in steps of the maintenance thread. To be asked for
-     * anew at each step, as a snapshot brings another one.
+     * Returns the compaction of the current state. Fetch it again for each step, because {@link #install} replaces it.
      */
     public Compaction compaction() {
         return state.compaction();
@@ -267,20 +266,19 @@ public final class MvccStore implements AutoCloseable {
         return state.records().corruption();
     }
 
-    /** What watchers read of the history. */
+    /** Returns the history that watchers read. */
     public ChangeSource changes() {
         return changes;
     }
 
-    /** Revisions that running reads keep from compaction. */
+    /** Returns the number of distinct revisions that reads currently protect from compaction. */
     public int pinnedRevisions() {
         return state.pins().count();
     }
 
     /**
-     * Puts a durable copy of the store into an existing empty directory on the same file system, by hard links: all
-     * that was written before the last {@link #cut}, and perhaps some of what followed. For one thread at a time, the
-     * one of the steps.
+     * Hard-links a durable copy of the store into an empty directory on the same file system. The copy contains at
+     * least everything committed before the last {@link #cut}. Maintenance thread only.
      */
     public void checkpoint(Path directory) throws IOException {
         state.records().checkpoint(directory);
@@ -288,27 +286,27 @@ public final class MvccStore implements AutoCloseable {
 
     // ---- apply thread
 
-    /** The newest revision written, published or not. */
+    /** Returns the newest revision written, whether or not it is published. */
     public long currentRevision() {
-        return written.batch().current().revision();
+        return writeState.batch().current().revision();
     }
 
-    /** Begins a write transaction; the one before must have ended. */
+    /** Begins a write transaction. The previous one must have ended. */
     public WriteTxn begin() {
-        return written.batch().begin(written);
+        return writeState.batch().begin(writeState);
     }
 
-    /** Adds or replaces a row of small state; part of the frame that the next commit writes. */
+    /** Adds or replaces a metadata row as part of the current batch. */
     public void putRow(int type, byte[] id, byte[] body) {
         if (type < 0 || type > Rows.MAX_TYPE) {
             throw new IllegalArgumentException("row type " + type);
         }
-        written.batch().putRow(type, id, body);
+        writeState.batch().putRow(type, id, body);
     }
 
-    /** Removes a row; no effect if there is none. */
+    /** Removes a metadata row, if it exists, as part of the current batch. */
     public void removeRow(int type, byte[] id) {
-        written.batch().removeRow(type, id);
+        writeState.batch().removeRow(type, id);
     }
 
     /** Records the revision that a restore raised the store to; see {@link Rows#raisedRevision}. */
@@ -319,80 +317,78 @@ public final class MvccStore implements AutoCloseable {
                 ByteBuffer.allocate(Long.BYTES).putLong(revision).array());
     }
 
-    /** A copy of all rows of a type, ascending by id (unsigned bytes) unless a table with another order keeps them. */
+    /** Returns all rows of a type, ordered by id unless the type's {@link RowTable} has another order. */
     public List<Row> rows(int type) {
-        return written.rows().all(type);
+        return writeState.rows().all(type);
     }
 
     /** Shows the keys that are attached to a lease, with its id, in order. Between batches. */
     public void showLeased(LeasedKeys.Visitor visitor) {
-        written.showLeased(visitor);
+        writeState.showLeased(visitor);
     }
 
-    /** The compacted revision including what was asked for since the last commit. */
+    /** Returns the compacted revision, including unpublished compactions. */
     public long currentCompactedRevision() {
-        return written.batch().current().compactedRevision();
+        return writeState.batch().current().compactedRevision();
     }
 
     /**
-     * Moves the compacted revision. Takes effect for readers with the next {@link #publish}; space comes back through
-     * {@link Compaction#forgetStep}.
+     * Advances the compacted revision. Readers see it after the next {@link #publish}; {@link Compaction} reclaims the
+     * space later.
      *
-     * @throws RevisionCompactedException if {@code revision} is not above the one compacted before
+     * @throws RevisionCompactedException if {@code revision} is not above the current compacted revision
      * @throws FutureRevisionException if {@code revision} is above {@link #currentRevision}
      */
     public void compact(long revision) {
-        written.compact(revision);
+        writeState.compact(revision);
     }
 
-    /** Bytes that the next {@link #commit} will write; 0 if nothing was written since the last. */
+    /** Returns the size of the pending frame, or 0 if there is nothing to commit. */
     public long uncommittedBytes() {
-        return written.batch().uncommittedBytes();
+        return writeState.batch().uncommittedBytes();
     }
 
     /**
-     * Writes everything since the last commit as one frame in one write. If nothing was written the applied index is
-     * only remembered and gets recorded by a later frame, {@link #checkpoint} or {@link #close}.
+     * Appends the current batch to the log as one frame. If the batch is empty, the applied index is kept in memory
+     * until the next frame, {@link #cut} or {@link #close}.
      *
-     * @return the changes in order; not visible to readers before {@link #publish}. Of a very large batch those up to
-     *     some revision may be left out, see {@link Change#isOmission}
+     * @return the batch's changes in order, which readers see after {@link #publish}; for a very large batch the list
+     *     starts with a {@linkplain Change#isOmission gap marker}
      */
     public List<Change> commit(long appliedIndex, long appliedTerm) {
-        return written.batch().commit(appliedIndex, appliedTerm);
+        return writeState.batch().commit(appliedIndex, appliedTerm);
     }
 
     /**
-     * Takes over all that a checkpoint holds, keys, history and rows, as one batch would that brings it all at once:
-     * when this returns it is on disk, and readers see it from the next {@link #publish} on. Those who have begun to
-     * read before end with what there was. Between batches; nobody waits for it but the next one.
+     * Replaces the store's keys, history and rows with those of a checkpoint received as a Raft snapshot. Must be
+     * called between batches. The new state is durable on return and visible after the next {@link #publish}; reads in
+     * progress complete on the old state. A crash leaves either the old or the new state.
      *
-     * <p>A crash before it returns leaves one state or the other.
-     *
-     * @param checkpoint of a later state, on the same file system
-     * @param tables as for {@link #open}: empty ones, not those of now
-     * @throws IOException if the checkpoint is damaged or of no later state; nothing has changed then
+     * @param checkpoint a newer state on the same file system
+     * @param tables new, empty tables, as for {@link #open}
+     * @throws IOException if the checkpoint is corrupt or not newer, in which case the store is unchanged
      */
     public void install(Path checkpoint, RowTable... tables) throws IOException {
-        StoreState later = written.openLater(checkpoint, gate, tables);
+        StoreState installed = writeState.openLater(checkpoint, gate, tables);
         boolean switched = false;
         try {
-            written.compaction().end(later);
+            writeState.compaction().replaceWith(installed);
             switched = true;
         } finally {
             if (!switched) {
-                later.discard(); // not close: its files may already be the ones that the next start finds
+                installed.discard(); // not close(): the next startup may already depend on its files
             }
         }
         gate.enter();
-        if (written != state) {
-            replaced.add(written); // installed, but never published
+        if (writeState != state) {
+            replaced.add(writeState); // installed but never published
         }
-        written = later;
+        writeState = installed;
     }
 
-    /** Lets readers see everything that was committed or installed. */
+    /** Makes all committed batches and installed snapshots visible to readers. */
     public void publish() {
-        StoreState newest = written;
+        StoreState newest = writeState;
         newest.publish();
         StoreState before = state;
         if (before != newest) {
@@ -402,36 +398,36 @@ public final class MvccStore implements AutoCloseable {
         gate.leave();
     }
 
-    /** Draws a line behind everything committed, for a {@link #checkpoint}. Between commit and begin. */
+    /** Starts a new segment so that a {@link #checkpoint} includes everything committed. Call between batches. */
     public void cut() {
-        written.batch().requireCommitted();
-        written.batch().recordAppliedIndex();
-        written.records().cut();
+        writeState.batch().requireCommitted();
+        writeState.batch().recordAppliedIndex();
+        writeState.records().cut();
     }
 
-    /** Begins a {@link #checkpoint} of exactly what is committed now. Between commit and begin. */
+    /** Begins a {@link #checkpoint} of exactly the committed state. Call between batches. */
     public RecordStore.PendingCheckpoint beginCheckpoint(Path directory) throws IOException {
         cut();
-        return written.records().beginCheckpoint(directory);
+        return writeState.records().beginCheckpoint(directory);
     }
 
     /**
-     * Makes everything committed durable and gives the files back; what was not committed is forgotten. No write may be
-     * running or follow; reads fail from now on.
+     * Makes committed batches durable, discards uncommitted writes and closes the files. Must not run concurrently with
+     * a write. Later reads fail.
      */
     @Override
     public void close() throws IOException {
-        if (written != state) {
+        if (writeState != state) {
             StoreState before = state;
-            state = written;
+            state = writeState;
             replaced.add(before);
         }
         try (replaced) {
-            written.close();
+            writeState.close();
         }
     }
 
-    /** Opens a read of the state that readers see now. */
+    /** Opens a read of the published state, retrying if that state is replaced and freed concurrently. */
     ReadScope openScope() {
         ReadScope scope = ReadScope.tryOpen(state);
         while (scope == null) {

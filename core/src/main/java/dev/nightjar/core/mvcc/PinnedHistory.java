@@ -11,84 +11,81 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All changes that are kept at one moment, as etcd has them, to be read as often as needed; kept from compaction until
- * this is closed. Any thread; each walk belongs to one.
+ * The uncompacted history at one point in time, in etcd's format, protected from compaction until it is closed. Backups
+ * iterate over it several times. Thread-safe, but its cursors are not.
  */
 public final class PinnedHistory implements AutoCloseable {
 
     private final ReadScope scope;
     private final StoreState store;
     private final RecordStore.Snapshot log;
-    private final FrameInfo state;
+    private final FrameInfo frame;
     private final AtomicBoolean open = new AtomicBoolean(true);
 
-    /** Takes over the scope and a pin of the compacted revision. */
-    private PinnedHistory(ReadScope scope, RecordStore.Snapshot log, FrameInfo state) {
+    private PinnedHistory(ReadScope scope, RecordStore.Snapshot log, FrameInfo frame) {
         this.scope = scope;
         this.store = scope.state();
         this.log = log;
-        this.state = state;
+        this.frame = frame;
     }
 
-    /** All that is kept now, up to the published revision; to be closed. */
+    /** Pins the history up to the published revision. The caller must close the result. */
     public static PinnedHistory of(MvccStore store) {
         ReadScope scope = store.openScope();
         StoreState now = scope.state();
         long stamp = now.lock().readLock();
         try {
             RecordStore.Snapshot log = scope.snapshot();
-            FrameInfo state = now.visible();
-            now.pins().pin(state.compactedRevision());
-            return new PinnedHistory(scope, log, state);
+            FrameInfo frame = now.visible();
+            now.pins().pin(frame.compactedRevision());
+            return new PinnedHistory(scope, log, frame);
         } finally {
             now.lock().unlockRead(stamp);
         }
     }
 
-    /** The newest revision. */
     public long revision() {
-        return state.revision();
+        return frame.revision();
     }
 
-    /** The compacted revision, -1 if there is none. */
+    /** Returns the compacted revision, or -1 if there is none. */
     public long compactedRevision() {
-        return state.compactedRevision();
+        return frame.compactedRevision();
     }
 
-    /** Log index and term of the newest command. */
     public long appliedIndex() {
-        return state.appliedIndex();
+        return frame.appliedIndex();
     }
 
     public long appliedTerm() {
-        return state.appliedTerm();
+        return frame.appliedTerm();
     }
 
-    /** A walk over the changes in order of revision. */
+    /** Iterates over the changes in revision order. */
     @FunctionalInterface
     public interface Walk {
-        /** The next few, perhaps none; null at the end. Good until the next call. */
+        /** Returns the next batch, which may be empty and is valid until the next call, or null at the end. */
         @Nullable
         List<EtcdRecord> next();
     }
 
-    /** Begins a walk, which fails at a damaged record. */
+    /** Starts an iteration, which fails if it encounters a corrupt record. */
     public Walk walk() {
         KeptChanges changes = new KeptChanges(
-                store, log.cursor(0, state.revision()), state.compactedRevision(), state.compactedRevision(), true);
+                store, log.cursor(0, frame.revision()), frame.compactedRevision(), frame.compactedRevision(), true);
         return () -> changes.isDone() ? null : changes.next();
     }
 
-    /** Whether a compaction waits for the end of this, or room on the disk that a packed file has left. */
+    /** Returns whether this history delays a compaction or keeps deleted files on disk. */
     public boolean holdsSpace() {
-        return open.get() && (store.hasPassed(state.compactedRevision()) || scope.holdsDeletedFiles());
+        return open.get() && (store.hasPassed(frame.compactedRevision()) || scope.holdsDeletedFiles());
     }
 
-    /** Lets compaction pass. Further calls do nothing. */
+    /** Releases the pinned revision. Idempotent. */
     @Override
     public void close() {
         if (open.getAndSet(false)) {
-            store.pins().unpin(state.compactedRevision());
+            store.pins().unpin(frame.compactedRevision());
             scope.close();
         }
     }

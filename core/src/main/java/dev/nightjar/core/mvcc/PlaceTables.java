@@ -20,19 +20,19 @@ final class PlaceTables {
     private final List<RecordStore.Places> tables = new ArrayList<>(1);
 
     @SuppressWarnings("ReferenceEquality") // an unchanged table is the same object
-    void add(RecordStore.Places places) {
-        if (tables.isEmpty() || tables.getFirst() != places) {
-            tables.addFirst(places);
+    void add(RecordStore.Places addresses) {
+        if (tables.isEmpty() || tables.getFirst() != addresses) {
+            tables.addFirst(addresses);
         }
     }
 
-    StoredRecord read(long place) {
+    StoredRecord read(long address) {
         for (RecordStore.Places table : tables) {
-            StoredRecord record = table.read(place);
+            StoredRecord record = table.read(address);
             if (record != null) {
                 return record;
             }
         }
-        throw new IllegalStateException("the index has named a place that is gone: " + Long.toHexString(place));
+        throw new IllegalStateException("the index has named a place that is gone: " + Long.toHexString(address));
     }
 }

@@ -19,7 +19,7 @@ final class PublishedSource implements RangeReader.Source {
     }
 
     @Override
-    public RecordStore.Places places() {
+    public RecordStore.Places addresses() {
         return scope.snapshot();
     }
 

@@ -86,8 +86,8 @@ public final class RangeCursor implements LongRead {
     }
 
     /** See {@link RangeWalk#lookingAtMost}. */
-    RangeCursor lookingAtMost(long mostKeys) {
-        walk.lookingAtMost(mostKeys);
+    RangeCursor lookingAtMost(long maxKeys) {
+        walk.lookingAtMost(maxKeys);
         return this;
     }
 
@@ -101,7 +101,7 @@ public final class RangeCursor implements LongRead {
         boolean measured = false;
         try {
             if (query.countOnly()) {
-                walk.run(0, (scan, places) -> true);
+                walk.run(0, (scan, addresses) -> true);
             } else if (query.isInKeyOrder()) {
                 measureInKeyOrder();
             } else {
@@ -121,7 +121,7 @@ public final class RangeCursor implements LongRead {
         long most = query.limit() > 0 ? query.limit() : Long.MAX_VALUE;
         walk.keepingPin();
         if (query.isFiltered()) {
-            walk.run(Long.MAX_VALUE, (scan, places) -> addAccepted(scan, places, most));
+            walk.run(Long.MAX_VALUE, (scan, addresses) -> addAccepted(scan, addresses, most));
         } else {
             walk.run(most, this::addAll);
             more = query.limit() > 0 && walk.count() > keys;
@@ -134,44 +134,44 @@ public final class RangeCursor implements LongRead {
         }
     }
 
-    private boolean addAccepted(KeyScan scan, RecordStore.Places places, long most) {
-        measure(scan, places);
+    private boolean addAccepted(KeyScan scan, RecordStore.Places addresses, long most) {
+        measure(scan, addresses);
         for (int i = 0; i < scan.size(); i++) {
-            if (!query.filter().accepts(RangeWalk.record(places, scan.place(i)))) {
+            if (!query.filter().accepts(RangeWalk.record(addresses, scan.address(i)))) {
                 continue;
             }
             if (keys == most) {
                 more = true;
                 break;
             }
-            keep(scan, i, 1, places);
+            keep(scan, i, 1, addresses);
             bytes += fieldBytes(lengths[i]);
         }
         return true;
     }
 
-    private boolean addAll(KeyScan scan, RecordStore.Places places) {
-        measure(scan, places);
+    private boolean addAll(KeyScan scan, RecordStore.Places addresses) {
+        measure(scan, addresses);
         int size = scan.size();
         long added = 0;
         for (int i = 0; i < size; i++) {
             added += fieldBytes(lengths[i]);
         }
-        keep(scan, 0, size, places);
+        keep(scan, 0, size, addresses);
         bytes += added;
         return true;
     }
 
     /** Finds out the lengths of what a chunk has collected. */
-    private void measure(KeyScan scan, RecordStore.Places places) {
+    private void measure(KeyScan scan, RecordStore.Places addresses) {
         if (lengths.length < scan.size()) {
             lengths = new int[scan.size()];
         }
-        scan.lengths(places, query.keysOnly(), lengths);
+        scan.lengths(addresses, query.keysOnly(), lengths);
     }
 
     /** Counts keys, and keeps their places as long as there are few. */
-    private void keep(KeyScan scan, int from, int count, RecordStore.Places places) {
+    private void keep(KeyScan scan, int from, int count, RecordStore.Places addresses) {
         keepsAll &= keys + count <= KEPT_PLACES;
         if (keepsAll) {
             if (keys + count > kept.length) {
@@ -180,7 +180,7 @@ public final class RangeCursor implements LongRead {
                 kept = Arrays.copyOf(kept, (int) Math.clamp(expected, keys + count, KEPT_PLACES));
             }
             scan.copyPlaces(from, count, kept, (int) keys);
-            tables.add(places);
+            tables.add(addresses);
         }
         keys += count;
     }
@@ -188,8 +188,8 @@ public final class RangeCursor implements LongRead {
     private void measureSorted() {
         SortedPlaces sort = new SortedPlaces(query, budget);
         sorted = sort;
-        walk.run(Long.MAX_VALUE, (scan, places) -> {
-            sort.add(scan, places);
+        walk.run(Long.MAX_VALUE, (scan, addresses) -> {
+            sort.add(scan, addresses);
             return true;
         });
         RecordSource all = sort.finish();
@@ -225,16 +225,16 @@ public final class RangeCursor implements LongRead {
         }
         boolean[] full = {false};
         RangeWalk counting = counts ? walk : walk.withoutCount();
-        counting.run(query.countOnly() ? 0 : most + 1, (scan, places) -> {
+        counting.run(query.countOnly() ? 0 : most + 1, (scan, addresses) -> {
             if (!full[0]) {
-                measure(scan, places);
+                measure(scan, addresses);
             }
             for (int i = 0; i < scan.size() && !full[0]; i++) {
                 if (keys == most || bytes >= targetBytes) {
                     full[0] = true;
                 } else {
                     bytes += fieldBytes(lengths[i]);
-                    keep(scan, i, 1, places);
+                    keep(scan, i, 1, addresses);
                 }
             }
             return counts || !full[0];

@@ -7,18 +7,17 @@ package dev.nightjar.core.mvcc;
 import dev.nightjar.core.storage.StoredRecord;
 
 /**
- * What a read asks for. Immutable; the arrays are not copied and not to be changed.
+ * The parameters of a range read. The arrays are not copied and must not be modified.
  *
  * @param key first key; not empty
- * @param end empty for {@code key} alone, a single zero byte for every key from {@code key} on, else the first key
- *     that is not wanted
- * @param revision the state to read; zero and below mean the newest readable one
- * @param limit most keys to return; zero and below mean all
- * @param keysOnly whether the answer is to be sent without values ({@link KvView#encodedLengthWithoutValue}); the store
- *     itself treats both alike
- * @param countOnly whether only the number of keys is wanted
- * @param filter bounds that a returned key has to meet; the count does not look at them
- * @param sort the order of the answer
+ * @param end exclusive upper bound; empty selects {@code key} alone, and a single zero byte every key from {@code key}
+ *     on
+ * @param revision the revision to read; zero or less for the newest
+ * @param limit maximum number of keys to return; zero or less for no limit
+ * @param keysOnly whether a {@link RangeCursor} omits values; a {@link RangeResult} always has them
+ * @param countOnly whether to return only the number of keys
+ * @param filter revision bounds on the returned keys; does not affect the count
+ * @param sort the order of the result
  */
 public record RangeQuery(
         byte[] key,
@@ -32,12 +31,12 @@ public record RangeQuery(
 
     private static final byte[] NO_END = {};
 
-    /** The newest value of one key. */
+    /** Returns a query for the newest value of one key. */
     public static RangeQuery of(byte[] key) {
         return range(key, NO_END);
     }
 
-    /** The newest state of a range, ascending by key. */
+    /** Returns a query for the newest values of a range, in key order. */
     public static RangeQuery range(byte[] key, byte[] end) {
         return new RangeQuery(key, end, 0, 0, false, false, RevisionFilter.NONE, Sort.BY_KEY);
     }
@@ -62,12 +61,11 @@ public record RangeQuery(
         return new RangeQuery(key, end, revision, limit, keysOnly, countOnly, filter, new Sort(target, order));
     }
 
-    /** The same range from another key on. */
+    /** Returns this query with a different first key. */
     public RangeQuery from(byte[] newKey) {
         return new RangeQuery(newKey, end, revision, limit, keysOnly, countOnly, filter, sort);
     }
 
-    /** Whether exactly one key is asked for. */
     public boolean isSingleKey() {
         return end.length == 0;
     }
@@ -76,12 +74,12 @@ public record RangeQuery(
         return !filter.equals(RevisionFilter.NONE);
     }
 
-    /** Whether the answer is ascending by key, as the index is. */
+    /** Returns whether the result is in ascending key order, and so needs no sorting. */
     boolean isInKeyOrder() {
         return sort.target() == SortTarget.KEY && sort.order() != SortOrder.DESCEND;
     }
 
-    /** Inclusive bounds on revisions; zero is no bound. */
+    /** Inclusive revision bounds; zero means unbounded. */
     public record RevisionFilter(
             long minModRevision, long maxModRevision, long minCreateRevision, long maxCreateRevision) {
 
@@ -105,12 +103,12 @@ public record RangeQuery(
         }
     }
 
-    /** Order of the answer: {@code NONE} counts as ascending. */
+    /** A sort order, in which {@code NONE} is equivalent to {@code ASCEND}. */
     public record Sort(SortTarget target, SortOrder order) {
         public static final Sort BY_KEY = new Sort(SortTarget.KEY, SortOrder.NONE);
     }
 
-    /** What to sort by. */
+    /** The field to sort by. */
     public enum SortTarget {
         KEY,
         VERSION,
@@ -119,7 +117,7 @@ public record RangeQuery(
         VALUE
     }
 
-    /** The direction of a sort. */
+    /** The sort direction. */
     public enum SortOrder {
         NONE,
         ASCEND,

@@ -22,7 +22,7 @@ final class RangeReader {
 
     /** What a query sees of the store: the published state, or a transaction's own. Called under the read lock. */
     interface Source {
-        RecordStore.Places places();
+        RecordStore.Places addresses();
 
         /** The newest revision that the reader may see. */
         long newestRevision();
@@ -55,24 +55,24 @@ final class RangeReader {
     }
 
     private RangeResult readOne() {
-        RecordStore.Places places;
+        RecordStore.Places addresses;
         long revision;
-        long place;
+        long address;
         long stamp = store.lock().readLock();
         try {
-            places = source.places();
+            addresses = source.addresses();
             revision = RangeWalk.resolveRevision(store, source, query);
-            place = store.index().find(query.key(), revision);
+            address = store.index().find(query.key(), revision);
         } finally {
             store.lock().unlockRead(stamp);
         }
-        if (place == 0) {
+        if (address == 0) {
             return new RangeResult(revision, 0, false, List.of());
         }
         if (query.countOnly()) {
             return new RangeResult(revision, 1, false, List.of());
         }
-        KvView view = view(places, place);
+        KvView view = view(addresses, address);
         return new RangeResult(revision, 1, false, query.filter().accepts(view) ? List.of(view) : List.of());
     }
 
@@ -84,9 +84,9 @@ final class RangeReader {
             }
             return;
         }
-        new RangeWalk(store, source, query).withoutCount().run(Long.MAX_VALUE, (scan, places) -> {
+        new RangeWalk(store, source, query).withoutCount().run(Long.MAX_VALUE, (scan, addresses) -> {
             for (int i = 0; i < scan.size(); i++) {
-                if (!visitor.test(view(places, scan.place(i)))) {
+                if (!visitor.test(view(addresses, scan.address(i)))) {
                     return false;
                 }
             }
@@ -102,7 +102,7 @@ final class RangeReader {
         }
     }
 
-    static KvView view(RecordStore.Places places, long place) {
-        return new KvView(RangeWalk.record(places, place));
+    static KvView view(RecordStore.Places addresses, long address) {
+        return new KvView(RangeWalk.record(addresses, address));
     }
 }

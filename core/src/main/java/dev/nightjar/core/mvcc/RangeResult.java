@@ -7,15 +7,15 @@ package dev.nightjar.core.mvcc;
 import java.util.List;
 
 /**
- * The answer to a {@link RangeQuery}.
+ * The result of a {@link RangeQuery}.
  *
  * @param revision the revision that was read
  * @param count number of keys in the range at that revision, before filters and limit
- * @param more whether the limit cut keys off
- * @param kvs the keys in the asked order
+ * @param more whether the limit truncated the result
+ * @param kvs the key-values in the requested order
  */
 public record RangeResult(long revision, long count, boolean more, List<KvView> kvs) {
-    /** A copy that stays valid after the read has ended. */
+    /** Returns a copy that stays valid after the read has ended. */
     RangeResult copyToHeap() {
         return new RangeResult(
                 revision, count, more, kvs.stream().map(KvView::copyToHeap).toList());

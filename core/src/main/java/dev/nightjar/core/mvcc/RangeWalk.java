@@ -48,7 +48,7 @@ final class RangeWalk {
     /** Takes what a chunk has collected; not under the lock. */
     interface Sink {
         /** Whether to go on. */
-        boolean take(KeyScan scan, RecordStore.Places places);
+        boolean take(KeyScan scan, RecordStore.Places addresses);
     }
 
     RangeWalk(StoreState store, RangeReader.Source source, RangeQuery query) {
@@ -122,16 +122,16 @@ final class RangeWalk {
         KeyScan scan = null;
         boolean goOn;
         do {
-            RecordStore.Places places;
+            RecordStore.Places addresses;
             long stamp = store.lock().readLock();
             try {
-                places = source.places();
+                addresses = source.addresses();
                 if (scan == null) {
                     revision = resolveRevision(store, source, query);
                     if (counts) {
                         countCheaply();
                     }
-                    scan = KeyScan.places(query.key(), end, revision, collect, source.changed());
+                    scan = KeyScan.addresses(query.key(), end, revision, collect, source.changed());
                     gaveUp = (count == UNKNOWN ? Long.MAX_VALUE : Math.min(count, collect)) > most;
                     if (gaveUp) {
                         return scan;
@@ -147,7 +147,7 @@ final class RangeWalk {
             } finally {
                 store.lock().unlockRead(stamp);
             }
-            goOn = scan.size() == 0 || sink.take(scan, places);
+            goOn = scan.size() == 0 || sink.take(scan, addresses);
             scan.clear();
             correctCount();
         } while (goOn && !isEnough(scan));
@@ -227,10 +227,10 @@ final class RangeWalk {
     }
 
     /** The record at a place that the index has named. */
-    static StoredRecord record(RecordStore.Places places, long place) {
-        StoredRecord record = places.read(place);
+    static StoredRecord record(RecordStore.Places addresses, long address) {
+        StoredRecord record = addresses.read(address);
         if (record == null) {
-            throw new IllegalStateException("the index names a place that is gone: " + Long.toHexString(place));
+            throw new IllegalStateException("the index names a place that is gone: " + Long.toHexString(address));
         }
         return record;
     }

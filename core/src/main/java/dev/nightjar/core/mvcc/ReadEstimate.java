@@ -73,7 +73,7 @@ public final class ReadEstimate {
         @Override
         void see(KeyIndex index, int page, int slot) {
             entries++;
-            keys += index.visible(page, slot, revision) == 0 ? 0 : 1;
+            keys += index.addressAt(page, slot, revision) == 0 ? 0 : 1;
         }
     }
 
@@ -84,7 +84,7 @@ public final class ReadEstimate {
         }
         long limit = query.limit();
         long keys = limit > 0 && limit < Integer.MAX_VALUE ? 2 * limit : Long.MAX_VALUE;
-        if (store.countsQuickly()) {
+        if (store.canCountWithoutScan()) {
             keys = Math.min(
                     keys, store.range(query.atRevision(0).withCountOnly()).count());
         }

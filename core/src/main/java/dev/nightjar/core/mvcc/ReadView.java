@@ -13,9 +13,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The store from one revision on, kept from compaction until it is closed: whatever is read at that revision or a later
- * one is found as it was. Costs nothing but what compaction may not forget meanwhile, see {@link #holdsCompaction}. Any
- * thread.
+ * A read-only view that protects one revision and all later ones from compaction until it is closed. Its only cost is
+ * the compaction that it may delay; see {@link #holdsCompaction}. Thread-safe.
  */
 public final class ReadView implements AutoCloseable {
 
@@ -31,15 +30,15 @@ public final class ReadView implements AutoCloseable {
         this.revision = revision;
     }
 
-    /** The lowest revision that can be read. */
+    /** Returns the oldest revision that the view can read. */
     public long revision() {
         return revision;
     }
 
     /**
-     * Another view, of the same revisions or from a lower one on; to be closed as well.
+     * Opens another view that starts at the lower of {@code lowest} and this view's revision. The caller must close it.
      *
-     * @throws RevisionCompactedException if the lower revision is below the compacted one
+     * @throws RevisionCompactedException if {@code lowest} is below this view's revision and has been compacted
      */
     public ReadView from(long lowest) {
         if (lowest < revision) {
@@ -49,37 +48,33 @@ public final class ReadView implements AutoCloseable {
         return new ReadView(ReadScope.open(store), revision);
     }
 
-    /** Reads a range at a published revision of the view. The result is valid until the view is closed. */
+    /** Reads a range at a published revision. The result is valid until the view is closed. */
     public RangeResult range(RangeQuery query) {
         return new RangeReader(store, new Source(scope, null), query).read();
     }
 
-    /**
-     * Shows the keys of a range, in their order, until the visitor returns false; in memory that does not grow with
-     * them.
-     */
+    /** Visits the keys of a range in key order, in constant memory, until the visitor returns false. */
     public void walk(RangeQuery query, Predicate<KvView> visitor) {
         new RangeReader(store, new Source(scope, null), query).walk(visitor);
     }
 
     /**
-     * Finds and measures the answer to a range of any length, as {@link MvccStore#cursor} does.
+     * Opens a cursor as {@link MvccStore#cursor} does, at a published revision of this view.
      *
-     * @param query at a published revision of the view
-     * @param changed keys that are read at the revision after that one; null for none
-     * @throws ReadTooLargeException if the budget has no room
+     * @param changed keys to read at the revision after the query's; null for none
+     * @throws ReadTooLargeException if the budget is exhausted
      */
     public RangeCursor cursor(RangeQuery query, @Nullable ChangedKeys changed, ResponseBudget budget) {
         ReadScope own = ReadScope.open(store);
         return new RangeCursor(own, new Source(own, changed), query).measure(budget);
     }
 
-    /** Whether a compaction has passed the view's revision, and cannot do its work because of it. */
+    /** Returns whether this view delays a compaction. */
     public boolean holdsCompaction() {
         return open.get() && store.hasPassed(revision);
     }
 
-    /** Lets compaction pass. Further calls do nothing. */
+    /** Releases the pinned revision. Idempotent. */
     @Override
     public void close() {
         if (open.getAndSet(false)) {
@@ -99,8 +94,8 @@ public final class ReadView implements AutoCloseable {
         }
 
         @Override
-        public RecordStore.Places places() {
-            return published.places();
+        public RecordStore.Places addresses() {
+            return published.addresses();
         }
 
         @Override
@@ -130,47 +125,47 @@ public final class ReadView implements AutoCloseable {
     }
 
     /**
-     * The keys that the operations of a transaction before a certain one have written: single keys and deleted ranges.
-     * Not to be changed once it is read; then any thread.
+     * The keys and ranges that the earlier operations of a transaction have written. Thread-safe once it is no longer
+     * modified.
      *
-     * <p>A transaction changes no key twice. So in the middle of it the store is as it was before, but for these keys,
-     * which are as they are afterwards:
+     * <p>A transaction changes each key at most once. A read in the middle of it therefore sees these keys at the
+     * transaction's revision and all others at the previous revision:
      *
      * <pre>
      *   before, revision 7     a=1  b=1  c=1
      *   operations             put a=2,  delete b,  range a..d,  put c=2
      *   after, revision 8      a=2       c=2
-     *   the range              a and b are read at revision 8, all others at 7:  a=2  c=1
+     *   the range              reads a and b at revision 8 and all others at 7:  a=2  c=1
      * </pre>
      */
     public static final class ChangedKeys {
-        private static final byte[] TO_THE_END = {};
+        private static final byte[] UNBOUNDED = {};
 
-        /** Disjoint ranges: first key, and first key behind; empty for none. */
+        /** Disjoint ranges, from first key to exclusive end; an empty end means unbounded. */
         private final TreeMap<byte[], byte[]> ranges = new TreeMap<>(Arrays::compareUnsigned);
 
-        /** Adds a range, in the forms of {@link RangeQuery}. */
+        /** Adds a range; {@code end} is as in {@link RangeQuery}. */
         public void add(byte[] key, byte[] end) {
             byte[] behind = end.length == 0 ? KeyBytes.successor(key) : RangeWalk.end(end);
             byte[] from = key;
-            byte[] to = behind == null ? TO_THE_END : behind;
+            byte[] to = behind == null ? UNBOUNDED : behind;
             if (!isBefore(from, to)) {
                 return;
             }
-            Map.Entry<byte[], byte[]> near = ranges.floorEntry(from);
-            if (near != null && isBefore(from, near.getValue())) {
-                from = near.getKey();
-                to = later(to, near.getValue());
+            Map.Entry<byte[], byte[]> neighbor = ranges.floorEntry(from);
+            if (neighbor != null && isBefore(from, neighbor.getValue())) {
+                from = neighbor.getKey();
+                to = maxEnd(to, neighbor.getValue());
             }
-            for (near = ranges.ceilingEntry(from); near != null && isBefore(near.getKey(), to); ) {
-                ranges.remove(near.getKey());
-                to = later(to, near.getValue());
-                near = ranges.ceilingEntry(from);
+            for (neighbor = ranges.ceilingEntry(from); neighbor != null && isBefore(neighbor.getKey(), to); ) {
+                ranges.remove(neighbor.getKey());
+                to = maxEnd(to, neighbor.getValue());
+                neighbor = ranges.ceilingEntry(from);
             }
             ranges.put(from, to);
         }
 
-        /** Whether there may be such keys in a range. */
+        /** Returns whether the query's range overlaps these keys. */
         public boolean touches(RangeQuery query) {
             byte[] end = query.isSingleKey() ? KeyBytes.successor(query.key()) : RangeWalk.end(query.end());
             Map.Entry<byte[], byte[]> before = ranges.floorEntry(query.key());
@@ -180,15 +175,15 @@ public final class ReadView implements AutoCloseable {
         }
 
         boolean contains(byte[] key) {
-            Map.Entry<byte[], byte[]> near = ranges.floorEntry(key);
-            return near != null && isBefore(key, near.getValue());
+            Map.Entry<byte[], byte[]> neighbor = ranges.floorEntry(key);
+            return neighbor != null && isBefore(key, neighbor.getValue());
         }
 
         private static boolean isBefore(byte[] key, byte[] end) {
             return end.length == 0 || Arrays.compareUnsigned(key, end) < 0;
         }
 
-        private static byte[] later(byte[] one, byte[] other) {
+        private static byte[] maxEnd(byte[] one, byte[] other) {
             if (one.length == 0) {
                 return one;
             }

@@ -36,7 +36,7 @@ sealed interface RecordSource {
         static final int AHEAD = 16;
 
         private final PlaceTables tables;
-        private final long[] places;
+        private final long[] addresses;
         private final int size;
         private final boolean keysOnly;
         private final StoredRecord[] records = new StoredRecord[AHEAD];
@@ -47,9 +47,9 @@ sealed interface RecordSource {
         private int count;
         private int next;
 
-        Kept(PlaceTables tables, long[] places, int size, boolean keysOnly) {
+        Kept(PlaceTables tables, long[] addresses, int size, boolean keysOnly) {
             this.tables = tables;
-            this.places = places;
+            this.addresses = addresses;
             this.size = size;
             this.keysOnly = keysOnly;
         }
@@ -66,7 +66,7 @@ sealed interface RecordSource {
             next = 0;
             count = Math.min(AHEAD, size - seen);
             for (int i = 0; i < count; i++) {
-                records[i] = tables.read(places[seen + i]);
+                records[i] = tables.read(addresses[seen + i]);
             }
             for (int i = 0; i < count; i++) {
                 lengths[i] = keysOnly ? records[i].prefixLength() : records[i].bodyLength();
@@ -90,21 +90,21 @@ sealed interface RecordSource {
         private long left;
         private int length;
         private int at;
-        private RecordStore.@Nullable Places places;
+        private RecordStore.@Nullable Places addresses;
 
         /** @param keys what the answer has */
         Walked(StoreState store, RangeReader.Source source, RangeQuery query, RangeWalk first, long keys) {
             this.store = store;
             this.source = source;
             this.query = query;
-            this.scan = KeyScan.places(query.key(), first.end(), first.revision(), Long.MAX_VALUE, source.changed());
+            this.scan = KeyScan.addresses(query.key(), first.end(), first.revision(), Long.MAX_VALUE, source.changed());
             this.left = keys;
         }
 
         @Override
         public @Nullable StoredRecord next() {
             while (left > 0) {
-                RecordStore.Places current = places;
+                RecordStore.Places current = addresses;
                 if (current == null || at == scan.size()) {
                     if (scan.isDone()) {
                         throw new IllegalStateException("a pinned range has become shorter by " + left + " keys");
@@ -112,7 +112,7 @@ sealed interface RecordSource {
                     readChunk();
                     continue;
                 }
-                StoredRecord record = RangeWalk.record(current, scan.place(at++));
+                StoredRecord record = RangeWalk.record(current, scan.address(at++));
                 if (query.filter().accepts(record)) {
                     left--;
                     length = query.keysOnly() ? record.prefixLength() : record.bodyLength();
@@ -138,8 +138,8 @@ sealed interface RecordSource {
             PlaceTables tables = new PlaceTables();
             long[] rest = new long[Math.toIntExact(left)];
             for (int i = 0; next() != null; i++) {
-                rest[i] = scan.place(at - 1);
-                tables.add(Objects.requireNonNull(places));
+                rest[i] = scan.address(at - 1);
+                tables.add(Objects.requireNonNull(addresses));
             }
             return new Kept(tables, rest, rest.length, query.keysOnly());
         }
@@ -150,12 +150,12 @@ sealed interface RecordSource {
             RecordStore.Places current;
             long stamp = store.lock().readLock();
             try {
-                current = source.places();
+                current = source.addresses();
                 scan.readChunk(store.index());
             } finally {
                 store.lock().unlockRead(stamp);
             }
-            places = current;
+            addresses = current;
         }
     }
 }

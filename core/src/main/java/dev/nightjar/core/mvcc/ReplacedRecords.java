@@ -36,8 +36,8 @@ final class ReplacedRecords {
         StoreState store = scope.state();
         long stamp = store.lock().readLock();
         try {
-            long place = store.index().find(key, revision);
-            return place == 0 ? null : scope.snapshot().read(place);
+            long address = store.index().find(key, revision);
+            return address == 0 ? null : scope.snapshot().read(address);
         } finally {
             store.lock().unlockRead(stamp);
         }

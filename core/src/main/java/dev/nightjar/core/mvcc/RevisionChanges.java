@@ -6,22 +6,19 @@ package dev.nightjar.core.mvcc;
 
 import org.jspecify.annotations.Nullable;
 
-/**
- * The changes of consecutive revisions in order of execution, one after the other, as they were when this was made,
- * whatever is compacted meanwhile. For one thread at a time, which may pause anywhere.
- */
+/** An iterator over the changes of consecutive revisions, unaffected by later compactions. Not thread-safe. */
 public interface RevisionChanges extends AutoCloseable {
-    /** The next change, null at the end. */
+    /** Returns the next change, or null at the end. */
     @Nullable
     Change next();
 
-    /** Begins with the first change again. */
+    /** Rewinds to the first change. */
     void restart();
 
-    /** Length of what {@link ChangeSource#previous} would return, without reading it; -1 for null. */
+    /** Returns the length of {@link #previous} without reading the value, or -1 if that would be null. */
     int previousLength(Change change);
 
-    /** See {@link ChangeSource#previous}; of the change that came last. */
+    /** Like {@link ChangeSource#previous}, for the change last returned by {@link #next}. */
     byte @Nullable [] previous(Change change);
 
     /** Releases the files. Idempotent. */

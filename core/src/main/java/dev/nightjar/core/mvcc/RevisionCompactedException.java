@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
-/** The asked revision lies below the compacted one: its state is gone. */
+/** Thrown when the requested revision has been compacted. */
 public final class RevisionCompactedException extends RuntimeException {
     private static final long serialVersionUID = 1L;
     private final long compactedRevision;
@@ -14,7 +14,7 @@ public final class RevisionCompactedException extends RuntimeException {
         this.compactedRevision = compactedRevision;
     }
 
-    /** The compacted revision at the time of the refusal. */
+    /** Returns the compacted revision at the time of the request. */
     public long compactedRevision() {
         return compactedRevision;
     }

@@ -20,10 +20,10 @@ final class SlabSet implements AutoCloseable {
 
     private final int slabBytes;
     private final int mostSlabs;
-    private final SlabMaker maker;
+    private final SlabAllocator maker;
     private MemorySegment[] slabs = new MemorySegment[8];
     /** Where a piece that may go before comes from; null for the others. */
-    private @Nullable SlabMaker[] owners = new SlabMaker[8];
+    private @Nullable SlabAllocator[] owners = new SlabAllocator[8];
 
     private int count;
     /** Numbers of pieces that have gone. */
@@ -34,7 +34,7 @@ final class SlabSet implements AutoCloseable {
     SlabSet(int slabBytes, int mostSlabs) {
         this.slabBytes = slabBytes;
         this.mostSlabs = mostSlabs;
-        this.maker = new SlabMaker(slabBytes, ALIGNMENT);
+        this.maker = new SlabAllocator(slabBytes, ALIGNMENT);
     }
 
     MemorySegment get(int number) {
@@ -52,12 +52,12 @@ final class SlabSet implements AutoCloseable {
 
     /** A piece of any size, which lasts until {@link #removeOwn}; returns its number. */
     int addOwn(long bytes) {
-        SlabMaker owner = new SlabMaker(bytes, ALIGNMENT);
+        SlabAllocator owner = new SlabAllocator(bytes, ALIGNMENT);
         return enter(owner.next(), owner);
     }
 
     void removeOwn(int number) {
-        SlabMaker owner = owners[number];
+        SlabAllocator owner = owners[number];
         if (owner == null) {
             throw new IllegalStateException("slab " + number + " is not one that goes");
         }
@@ -68,7 +68,7 @@ final class SlabSet implements AutoCloseable {
         owner.close();
     }
 
-    private int enter(MemorySegment memory, @Nullable SlabMaker owner) {
+    private int enter(MemorySegment memory, @Nullable SlabAllocator owner) {
         int number = vacant.isEmpty() ? next() : vacant.removeLast();
         slabs[number] = memory;
         owners[number] = owner;
@@ -89,7 +89,7 @@ final class SlabSet implements AutoCloseable {
 
     @Override
     public void close() {
-        for (SlabMaker owner : owners) {
+        for (SlabAllocator owner : owners) {
             if (owner != null) {
                 owner.close();
             }

@@ -32,7 +32,7 @@ final class SortedPlaces {
     private final boolean descending;
     private final long most;
     private long[] numbers = new long[FIRST_ENTRIES];
-    private long[] places = new long[FIRST_ENTRIES];
+    private long[] addresses = new long[FIRST_ENTRIES];
     private int size;
     private long seen;
     private long takenBytes;
@@ -48,15 +48,15 @@ final class SortedPlaces {
     void add(KeyScan scan, RecordStore.Places current) {
         tables.add(current);
         for (int i = 0; i < scan.size(); i++) {
-            KvView view = RangeReader.view(current, scan.place(i));
+            KvView view = RangeReader.view(current, scan.address(i));
             if (!query.filter().accepts(view)) {
                 continue;
             }
-            if (size == places.length) {
+            if (size == addresses.length) {
                 makeRoom();
             }
             numbers[size] = number(view);
-            places[size++] = scan.place(i);
+            addresses[size++] = scan.address(i);
             seen++;
         }
     }
@@ -79,7 +79,7 @@ final class SortedPlaces {
         int larger = Math.addExact(size, size);
         take((long) (larger - size) * ENTRY_BYTES);
         numbers = Arrays.copyOf(numbers, larger);
-        places = Arrays.copyOf(places, larger);
+        addresses = Arrays.copyOf(addresses, larger);
     }
 
     private void take(long bytes) {
@@ -99,7 +99,7 @@ final class SortedPlaces {
         int[] order = sorted();
         numbers = new long[0];
         cut(order);
-        long kept = (long) places.length * Long.BYTES;
+        long kept = (long) addresses.length * Long.BYTES;
         if (takenBytes > kept) {
             budget.release(takenBytes - kept);
             takenBytes = kept;
@@ -109,7 +109,7 @@ final class SortedPlaces {
 
     /** The result, from its beginning. */
     RecordSource.Kept source() {
-        return new RecordSource.Kept(tables, places, size, query.keysOnly());
+        return new RecordSource.Kept(tables, addresses, size, query.keysOnly());
     }
 
     int size() {
@@ -126,17 +126,17 @@ final class SortedPlaces {
         int[] order = sorted();
         long[] all = numbers;
         cut(order);
-        numbers = new long[places.length];
+        numbers = new long[addresses.length];
         Arrays.setAll(numbers, i -> i < size ? all[order[i]] : 0);
     }
 
     /** Puts the places into their order, as many as the limit allows. */
     private void cut(int[] order) {
-        long[] all = places;
+        long[] all = addresses;
         int kept = (int) Math.min(size, most);
-        places = new long[numbers.length == 0 ? kept : all.length];
+        addresses = new long[numbers.length == 0 ? kept : all.length];
         for (int i = 0; i < kept; i++) {
-            places[i] = all[order[i]];
+            addresses[i] = all[order[i]];
         }
         size = kept;
     }
@@ -177,6 +177,6 @@ final class SortedPlaces {
     }
 
     private KvView view(int index) {
-        return new KvView(tables.read(places[index]));
+        return new KvView(tables.read(addresses[index]));
     }
 }

@@ -13,17 +13,17 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Enters records of the log into index and rows at the start. One thread.
+ * Applies log records to the index and rows at startup. Not thread-safe.
  *
- * <p>An index that comes from an image may have some of the changes already, and newer ones of the same keys.
+ * <p>An index loaded from a snapshot may already contain some of the changes, or newer changes of the same keys.
  */
 public final class StoreReplay implements RecordStore.Replay {
 
     private final KeyIndex index;
     private final Rows rows;
 
-    /** The rows written since all began to be written anew; null if no such beginning was read. */
-    private @Nullable Set<ByteBuffer> anew;
+    /** The rows seen since the last ROWS_BEGUN marker; null outside a rewrite. */
+    private @Nullable Set<ByteBuffer> rewrittenRows;
 
     public StoreReplay(KeyIndex index, Rows rows) {
         this.index = index;
@@ -31,54 +31,56 @@ public final class StoreReplay implements RecordStore.Replay {
     }
 
     @Override
-    public void record(long place, StoredRecord record) {
+    public void record(long address, StoredRecord record) {
         switch (record.type()) {
-            case PUT -> put(place, record);
-            case TOMBSTONE -> index.delete(record.key(), record.revision(), place);
+            case PUT -> put(address, record);
+            case TOMBSTONE -> index.delete(record.key(), record.revision(), address);
             case ROW -> row(record.rowType(), record.key(), record.content());
             case ROW_REMOVED -> rows.remove(record.rowType(), record.key());
-            case ROWS_BEGUN -> anew = new HashSet<>();
+            case ROWS_BEGUN -> rewrittenRows = new HashSet<>();
             case ROWS_RESET -> rowsReset();
         }
     }
 
     private void row(int type, byte[] id, byte[] body) {
         rows.put(type, id, body);
-        if (anew != null) {
-            anew.add(name(type, id));
+        if (rewrittenRows != null) {
+            rewrittenRows.add(rowKey(type, id));
         }
     }
 
-    /** Type and id as one. */
-    private static ByteBuffer name(int type, byte[] id) {
+    private static ByteBuffer rowKey(int type, byte[] id) {
         return ByteBuffer.allocate(Short.BYTES + id.length)
                 .putShort((short) type)
                 .put(id)
                 .flip();
     }
 
-    /** An older file may still have a row that was removed, while the file that said so has been packed. */
+    /**
+     * Drops the rows that the rewrite did not include. An old segment can still hold a removed row after a merge has
+     * dropped the record of its removal.
+     */
     private void rowsReset() {
-        Set<ByteBuffer> written = anew;
-        if (written != null) { // else the image was made meanwhile, and has what there was
-            rows.retain(row -> written.contains(name(row.type(), row.id())));
-            anew = null;
+        Set<ByteBuffer> written = rewrittenRows;
+        if (written != null) { // otherwise the snapshot was taken during the rewrite and is already accurate
+            rows.retain(row -> written.contains(rowKey(row.type(), row.id())));
+            rewrittenRows = null;
         }
     }
 
-    private void put(long place, StoredRecord record) {
+    private void put(long address, StoredRecord record) {
         KvView view = new KvView(record);
         long word = ChangeWord.put(record.revision(), view.lease() != 0);
         index.restore(
                 view.key(),
                 ChangeWord.withLength(word, record.bodyLength()),
-                place,
+                address,
                 view.createRevision(),
                 view.version());
     }
 
     @Override
-    public boolean moved(long place, StoredRecord change) {
-        return index.note(change.key(), change.revision(), place);
+    public boolean moved(long address, StoredRecord change) {
+        return index.updateAddress(change.key(), change.revision(), address);
     }
 }

@@ -71,20 +71,20 @@ final class StoreState {
         this.batch = new WriteBatch(records, rows, gate);
         this.visible = batch.current();
 
-        this.compactionHashes = new CompactionHashes(this, records, CompactionHashes.MOST_BYTES);
+        this.compactionHashes = new CompactionHashes(this, records, CompactionHashes.MAX_STORE_BYTES);
         this.compaction = new Compaction(this, records, bytesInUse, compactionHashes);
     }
 
     /** See {@link MvccStore#open}; the gate is the store's. */
-    static StoreState open(RecordStore records, BatchGate gate, Executor helper, RowTable... tables)
+    static StoreState open(RecordStore records, BatchGate gate, Executor executor, RowTable... tables)
             throws IOException {
         StoreState state = null;
         boolean opened = false;
         try {
             Rows rows = new Rows(tables);
-            IndexImageReader.Loaded image = loadImage(records, rows, helper);
-            state = new StoreState(records, image == null ? new KeyIndex() : image.index(), rows, gate);
-            state.replay(image);
+            IndexImageReader.Loaded snapshot = loadImage(records, rows, executor);
+            state = new StoreState(records, snapshot == null ? new KeyIndex() : snapshot.index(), rows, gate);
+            state.replay(snapshot);
             opened = true;
             return state;
         } finally {
@@ -97,10 +97,10 @@ final class StoreState {
         }
     }
 
-    private static IndexImageReader.@Nullable Loaded loadImage(RecordStore records, Rows rows, Executor helper)
+    private static IndexImageReader.@Nullable Loaded loadImage(RecordStore records, Rows rows, Executor executor)
             throws IOException {
-        try (ImageReader image = records.image()) {
-            return image == null ? null : IndexImageReader.load(image, rows, helper);
+        try (ImageReader snapshot = records.image()) {
+            return snapshot == null ? null : IndexImageReader.load(snapshot, rows, executor);
         } catch (CorruptStoreException e) {
             records.rejectImage(e);
             rows.retain(row -> false);
@@ -108,11 +108,11 @@ final class StoreState {
         }
     }
 
-    private void replay(IndexImageReader.@Nullable Loaded image) {
+    private void replay(IndexImageReader.@Nullable Loaded snapshot) {
         StoreReplay replay = new StoreReplay(index, rows);
         records.replay(replay);
         bytesInUse.set(records.changeBytesInUse());
-        compaction.forgetAll(image == null ? -1 : image.forgottenRevision());
+        compaction.compactIndexAtStartup(snapshot == null ? -1 : snapshot.forgottenRevision());
         keyCount = index.count();
     }
 
@@ -265,9 +265,9 @@ final class StoreState {
         try (records) {
             if (batch.isCommitted()) {
                 batch.recordAppliedIndex();
-                compaction.writeLastImage();
+                compaction.writeFinalSnapshot();
             } else {
-                compaction.abandonImage();
+                compaction.abortSnapshot();
             }
         } finally {
             closeIndex();
@@ -290,13 +290,13 @@ final class StoreState {
     }
 
     /** What a change replaced, given the place that it had then. */
-    KvView replaced(byte[] key, long changeRevision, long place) {
-        StoredRecord record = batch.uncommitted(place);
+    KvView replaced(byte[] key, long changeRevision, long address) {
+        StoredRecord record = batch.uncommitted(address);
         if (record == null) {
-            record = ReplacedRecords.find(batch.scope(this), key, changeRevision - 1, place);
+            record = ReplacedRecords.find(batch.scope(this), key, changeRevision - 1, address);
         }
         if (record == null) {
-            throw new IllegalStateException("the replaced record is gone: " + Long.toHexString(place));
+            throw new IllegalStateException("the replaced record is gone: " + Long.toHexString(address));
         }
         return new KvView(record);
     }

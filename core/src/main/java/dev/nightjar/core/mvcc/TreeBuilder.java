@@ -8,19 +8,19 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** Builds the inner nodes of an index over pages that come in order. One thread, once, on an index that is empty. */
+/** Bulk-loads the inner nodes of an empty index from pages supplied in key order. */
 final class TreeBuilder {
 
-    /** Children of a node: some room, so that the first inserts do not split everything. */
-    private static final int CHILDREN = Node.MAX_CHILDREN * 3 / 4;
+    /** Leaves free space in each node so that the first inserts do not split all of them. */
+    private static final int CHILDREN_PER_NODE = InnerNode.MAX_CHILDREN * 3 / 4;
 
     private final KeyIndex index;
     private final List<Integer> pages = new ArrayList<>();
 
-    /** Keys that exist in each page. */
-    private int[] counts = new int[CHILDREN];
+    /** Live keys per page. */
+    private int[] counts = new int[CHILDREN_PER_NODE];
 
-    /** What parts each page from the next. */
+    /** The separator between each page and the next. */
     private final List<byte[]> separators = new ArrayList<>();
 
     TreeBuilder(KeyIndex index) {
@@ -28,10 +28,9 @@ final class TreeBuilder {
     }
 
     /**
-     * Adds a page that is not empty, to the right of those before. What there is to know of it is asked now, while the
-     * processor has it at hand: to come back to thousands of pages later takes as long as to copy them.
+     * Appends a non-empty page. Its key count is read now, while the page is in the CPU cache.
      *
-     * @param from at or before its first key, and behind all keys of the pages before
+     * @param from a lower bound of the page's keys that is above all keys of earlier pages
      */
     void add(byte[] from, int page) {
         int at = pages.size();
@@ -45,7 +44,7 @@ final class TreeBuilder {
         pages.add(page);
     }
 
-    /** The page that has a key, -1 if none has. */
+    /** Returns the page that contains a key, or -1. */
     int pageOf(byte[] key) {
         LeafPages leaves = index.pages();
         int low = 0;
@@ -65,43 +64,43 @@ final class TreeBuilder {
         return -1;
     }
 
-    /** Puts the nodes above the pages. */
+    /** Builds the inner nodes. */
     void finish() {
         if (pages.isEmpty()) {
             return;
         }
         index.pages().free(index.root().pages[0]);
-        List<Node> nodes = new ArrayList<>();
-        List<byte[]> between = new ArrayList<>();
-        for (int from = 0; from < pages.size(); from += CHILDREN) {
+        List<InnerNode> nodes = new ArrayList<>();
+        List<byte[]> levelSeparators = new ArrayList<>();
+        for (int from = 0; from < pages.size(); from += CHILDREN_PER_NODE) {
             if (from > 0) {
-                between.add(separators.get(from - 1));
+                levelSeparators.add(separators.get(from - 1));
             }
-            nodes.add(bottom(from, Math.min(pages.size(), from + CHILDREN)));
+            nodes.add(leafParent(from, Math.min(pages.size(), from + CHILDREN_PER_NODE)));
         }
         while (nodes.size() > 1) {
-            List<Node> above = new ArrayList<>();
-            List<byte[]> betweenAbove = new ArrayList<>();
-            for (int from = 0; from < nodes.size(); from += CHILDREN) {
+            List<InnerNode> parents = new ArrayList<>();
+            List<byte[]> parentSeparators = new ArrayList<>();
+            for (int from = 0; from < nodes.size(); from += CHILDREN_PER_NODE) {
                 if (from > 0) {
-                    betweenAbove.add(between.get(from - 1));
+                    parentSeparators.add(levelSeparators.get(from - 1));
                 }
-                int to = Math.min(nodes.size(), from + CHILDREN);
-                above.add(Node.above(nodes.subList(from, to), between.subList(from, to - 1)));
+                int to = Math.min(nodes.size(), from + CHILDREN_PER_NODE);
+                parents.add(InnerNode.parentOf(nodes.subList(from, to), levelSeparators.subList(from, to - 1)));
             }
-            nodes = above;
-            between = betweenAbove;
+            nodes = parents;
+            levelSeparators = parentSeparators;
         }
         index.setRoot(nodes.getFirst());
     }
 
-    private Node bottom(int from, int to) {
-        Node node = new Node(true);
+    private InnerNode leafParent(int from, int to) {
+        InnerNode node = new InnerNode(true);
         for (int i = from; i < to; i++) {
             node.pages[i - from] = pages.get(i);
             node.counts[i - from] = counts[i];
         }
-        node.complete(separators.subList(from, to - 1));
+        node.setSeparators(separators.subList(from, to - 1));
         return node;
     }
 }

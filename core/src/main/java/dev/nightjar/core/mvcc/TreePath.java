@@ -6,23 +6,23 @@ package dev.nightjar.core.mvcc;
 
 import org.jspecify.annotations.Nullable;
 
-/** The way from the root of the {@link KeyIndex} to one page. One thread, under the index's lock. */
+/** The path from the root to one leaf page. Valid only while the index's lock is held. */
 final class TreePath {
 
     private static final int MAX_HEIGHT = 8;
 
-    private final Node[] nodes = new Node[MAX_HEIGHT];
+    private final InnerNode[] nodes = new InnerNode[MAX_HEIGHT];
     private final int[] children = new int[MAX_HEIGHT];
     private int depth;
 
-    /** Goes to the page that holds a key or would hold it. */
-    int descend(Node root, byte[] key) {
+    /** Descends to the page whose key range contains the key and returns it. */
+    int descend(InnerNode root, byte[] key) {
         depth = 0;
-        Node node = root;
+        InnerNode node = root;
         while (true) {
             nodes[depth] = node;
             children[depth] = node.childOf(key);
-            if (node.bottom) {
+            if (node.hasLeafChildren) {
                 return page();
             }
             node = node.nodes[children[depth]];
@@ -30,7 +30,7 @@ final class TreePath {
         }
     }
 
-    /** Moves to the next page; false if there is none. */
+    /** Moves to the next page; returns false if there is none. */
     boolean advance() {
         int level = depth;
         while (level >= 0 && children[level] == nodes[level].size - 1) {
@@ -48,10 +48,10 @@ final class TreePath {
         return true;
     }
 
-    /** The first key to the right of the page, null if the page is the last one. */
+    /** Returns the exclusive upper bound of the page's keys, or null for the last page. */
     byte @Nullable [] upperBound() {
         for (int level = depth; level >= 0; level--) {
-            Node node = nodes[level];
+            InnerNode node = nodes[level];
             int child = children[level];
             if (child < node.size - 1) {
                 return node.separatorAfter(child);
@@ -64,16 +64,16 @@ final class TreePath {
         return nodes[depth].pages[children[depth]];
     }
 
-    /** Level of the node above the page; the root's is 0. */
+    /** Returns the level of the page's parent; the root is level 0. */
     int depth() {
         return depth;
     }
 
-    Node node(int level) {
+    InnerNode node(int level) {
         return nodes[level];
     }
 
-    /** Which child of the node at a level the way takes. */
+    /** Returns the index of the child that the path follows at a level. */
     int child(int level) {
         return children[level];
     }

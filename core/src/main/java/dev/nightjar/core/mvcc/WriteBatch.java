@@ -14,21 +14,16 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the apply thread has written since the last commit: the frame under construction, its changes, and where the
- * store will be with it. Apply thread only.
- *
- * <pre>
- *   begin … end    any number of transactions; rows and a compaction may come between them
- *   commit         one frame, one write; then everything starts anew
- * </pre>
+ * The writes since the last commit: the pending frame, its changes, and the resulting revisions. A batch holds any
+ * number of transactions, row updates and compactions. Confined to the apply thread.
  */
 final class WriteBatch {
 
     /**
-     * What listed changes may hold. The ring that they are meant for keeps no more by default; watchers read from the
-     * log what is not in it.
+     * Limit on the changes that a commit returns. The watch cache holds no more by default, and watchers read the
+     * others from the log.
      */
-    static final long LISTED_BYTES = 32L << 20;
+    static final long MAX_LISTED_BYTES = 32L << 20;
 
     private final RecordStore records;
     private final Rows rows;
@@ -36,18 +31,16 @@ final class WriteBatch {
     private @Nullable Frame frame;
     private @Nullable WriteTxn transaction;
 
-    /** Keeps what the transaction has read mapped; opened by its first read. */
+    /** Keeps the records that the transaction has read mapped; opened on first use. */
     private @Nullable ReadScope scope;
 
     private List<Change> changes = new ArrayList<>();
     private long listedBytes;
-    /** Changes up to this revision are left out, 0 if none are. */
+    /** Changes up to this revision are omitted from the list; 0 if none are. */
     private long omittedRevision;
 
     private FrameInfo current;
-    /**
-     * Frames begun and written since the start; any thread reads. A frame is begun before anything of it can be seen.
-     */
+    /** Frames begun and written since startup. A frame is counted as begun before it affects the index or rows. */
     private volatile long framesBegun;
 
     private volatile long framesWritten;
@@ -60,17 +53,15 @@ final class WriteBatch {
         this.current = records.last();
     }
 
-    /** Number of the newest frame of which something can be seen. Any thread. */
     long framesBegun() {
         return framesBegun;
     }
 
-    /** Number of the newest frame that is in the log. Any thread. */
     long framesWritten() {
         return framesWritten;
     }
 
-    /** Where the store is with everything written so far. */
+    /** Returns the revisions and applied index that include all writes so far. */
     FrameInfo current() {
         return current;
     }
@@ -94,7 +85,7 @@ final class WriteBatch {
                 current.appliedIndex(), current.appliedTerm(), ended.revision(), current.compactedRevision());
     }
 
-    /** The frame under construction. */
+    /** Returns the pending frame, beginning one if necessary. */
     Frame frame() {
         Frame begun = frame;
         if (begun == null) {
@@ -113,7 +104,7 @@ final class WriteBatch {
 
     void changed(Change change) {
         listedBytes += change.chargedBytes();
-        if (listedBytes > LISTED_BYTES) {
+        if (listedBytes > MAX_LISTED_BYTES) {
             omittedRevision = change.revision();
             changes = new ArrayList<>();
             listedBytes = 0;
@@ -122,7 +113,6 @@ final class WriteBatch {
         }
     }
 
-    /** Bytes that {@link #commit} will write, 0 if there is nothing to write. */
     long uncommittedBytes() {
         return frame == null ? 0 : frame.length();
     }
@@ -176,7 +166,7 @@ final class WriteBatch {
         return result;
     }
 
-    /** Writes down the newest applied index if no frame has recorded it yet. */
+    /** Appends an empty frame if the log does not have the current applied index yet. */
     void recordAppliedIndex() {
         if (!records.last().equals(current)) {
             records.append(records.begin(), current);
@@ -216,16 +206,16 @@ final class WriteBatch {
     }
 
     /** Finds records wherever they are now, also in the frame under construction. */
-    RecordStore.Places places(StoreState store) {
+    RecordStore.Places addresses(StoreState store) {
         Frame open = frame;
         RecordStore.Places written = scope(store).snapshot();
-        return open == null ? written : place -> open.contains(place) ? open.read(place) : written.read(place);
+        return open == null ? written : address -> open.contains(address) ? open.read(address) : written.read(address);
     }
 
     /** The record of a place in the frame under construction, null if it is not there. */
     @Nullable
-    StoredRecord uncommitted(long place) {
+    StoredRecord uncommitted(long address) {
         Frame open = frame;
-        return open != null && open.contains(place) ? open.read(place) : null;
+        return open != null && open.contains(address) ? open.read(address) : null;
     }
 }

@@ -16,9 +16,11 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One write transaction: all its changes share one main revision, sub revisions count 0, 1, 2 …. Apply thread only; one
- * at a time, closed by {@link #end}. There is no rollback: whoever writes has made all checks before.
- * The key-values that it reads are valid until it ends.
+ * A write transaction. All its changes share one main revision and have consecutive sub-revisions from 0. Confined to
+ * the apply thread, which must {@link #end} it before beginning another.
+ *
+ * <p>There is no rollback, so callers validate a request before they write. Key-values read through the transaction are
+ * valid until it ends.
  */
 public final class WriteTxn {
 
@@ -28,7 +30,7 @@ public final class WriteTxn {
     private int nextSub;
     private byte[] previousKey = {};
     private long previousWord;
-    private long previousPlace;
+    private long previousAddress;
     private boolean ended;
 
     WriteTxn(StoreState store, long baseRevision) {
@@ -36,55 +38,52 @@ public final class WriteTxn {
         this.baseRevision = baseRevision;
     }
 
-    /** The revision before this transaction. */
+    /** Returns the revision before this transaction. */
     public long baseRevision() {
         return baseRevision;
     }
 
-    /** Whether the transaction has changed a key so far. */
+    /** Returns whether the transaction has changed any key. */
     public boolean changed() {
         return nextSub > 0;
     }
 
-    /** The revision as this transaction sees it: base + 1 once something changed, else base. */
+    /** Returns the revision that this transaction sees: the base revision, plus one once it has changed a key. */
     public long revision() {
         return changed() ? baseRevision + 1 : baseRevision;
     }
 
-    /** The newest state of a key, own writes included; null if there is no such key. */
+    /** Returns the newest value of a key, including this transaction's writes, or null if the key does not exist. */
     public @Nullable KvView get(byte[] key) {
         long stamp = store.lock().readLock();
         try {
-            long place = store.index().find(key, revision());
-            return place == 0 ? null : RangeReader.view(store.batch().places(store), place);
+            long address = store.index().find(key, revision());
+            return address == 0 ? null : RangeReader.view(store.batch().addresses(store), address);
         } finally {
             store.lock().unlockRead(stamp);
         }
     }
 
     /**
-     * Reads with own writes visible if {@code query.revision()} is zero or below, else that revision.
+     * Reads a range. A query without a revision sees this transaction's writes.
      *
-     * @throws RevisionCompactedException see {@link MvccStore#range}
+     * @throws RevisionCompactedException if the revision has been compacted
      * @throws FutureRevisionException if the revision is above {@link #revision}
      */
     public RangeResult range(RangeQuery query) {
         return new RangeReader(store, new OwnSource(), query).read();
     }
 
-    /**
-     * Shows the keys of a range as {@link #range} does, but until the visitor returns false, and without keeping them.
-     */
+    /** Visits the keys of a range in key order, in constant memory, until the visitor returns false. */
     public void walk(RangeQuery query, Predicate<KvView> visitor) {
         new RangeReader(store, new OwnSource(), query).walk(visitor);
     }
 
     /**
-     * Writes a key. What it held before can be asked with {@link #previous} and {@link #previousLease} until the next
-     * write of this transaction.
+     * Writes a key. Its old state is available from {@link #previous} and {@link #previousLease} until the next write.
      *
-     * @param key not empty; kept, not to be changed afterwards
-     * @param value the bytes from position to limit; copied, position left as it was
+     * @param key not empty; retained, so it must not be modified afterwards
+     * @param value the bytes from position to limit, which are copied without moving the position
      * @param lease 0 for none
      */
     public void put(byte[] key, ByteBuffer value, long lease) {
@@ -94,7 +93,7 @@ public final class WriteTxn {
         long stamp = store.lock().writeLock();
         try {
             index.put(key, ChangeWord.put(revision, lease != 0), frame.nextPlace());
-            written(key, index);
+            onIndexUpdated(key, index);
             fields.createRevision = index.createRevision;
             fields.version = Integer.toUnsignedLong(index.version);
             fields.lease = lease;
@@ -103,38 +102,39 @@ public final class WriteTxn {
             store.lock().unlockWrite(stamp);
         }
         if (index.version == KeyIndex.SATURATED_VERSION) {
-            fields.version = store.replaced(key, revision, previousPlace).version() + 1;
+            fields.version = store.replaced(key, revision, previousAddress).version() + 1;
         }
-        long place = frame.nextPlace();
+        long address = frame.nextPlace();
         frame.put(fields, key, value);
-        changed(frame, false, key, place);
+        changed(frame, false, key, address);
         nextSub++;
     }
 
-    /** What the last {@link #put} replaced, null if it created the key. */
+    /** Returns the key-value that the last {@link #put} replaced, or null if it created the key. */
     public @Nullable KvView previous() {
-        return previousPlace == 0 ? null : store.replaced(previousKey, baseRevision + 1, previousPlace);
+        return previousAddress == 0 ? null : store.replaced(previousKey, baseRevision + 1, previousAddress);
     }
 
-    /** The lease the key of the last {@link #put} was attached to before, 0 if none; rarely reads a record. */
+    /** Returns the lease that the key of the last {@link #put} had before, or 0. Reads a record only if it had one. */
     public long previousLease() {
         return ChangeWord.isLeased(previousWord)
-                ? store.replaced(previousKey, baseRevision + 1, previousPlace).lease()
+                ? store.replaced(previousKey, baseRevision + 1, previousAddress).lease()
                 : 0;
     }
 
     /**
-     * Bytes that a delete of the range (forms as in {@link RangeQuery}) would write, a little more at most.
+     * Returns an upper bound on the bytes that deleting a range would write.
      *
-     * @param enough where to stop: what is returned is only known to be above it, if it is
+     * @param end as in {@link RangeQuery}
+     * @param maxBytes counting stops once the total exceeds this
      */
-    public long deleteBytes(byte[] key, byte[] end, long enough) {
+    public long deleteBytes(byte[] key, byte[] end, long maxBytes) {
         if (end.length == 0) {
             return tombstoneBytes(key);
         }
         KeyScan scan = new KeyScan(key, RangeWalk.end(end), revision(), Long.MAX_VALUE, true);
         long bytes = 0;
-        while (!scan.isDone() && bytes <= enough) {
+        while (!scan.isDone() && bytes <= maxBytes) {
             scan.clear();
             readChunk(scan);
             for (int i = 0; i < scan.size(); i++) {
@@ -153,12 +153,12 @@ public final class WriteTxn {
         }
     }
 
-    /** Bytes that the delete of one key writes. */
+    /** Returns the bytes that deleting one key writes. */
     public static long tombstoneBytes(byte[] key) {
         return (long) Frame.TOMBSTONE_BYTES + key.length;
     }
 
-    /** Deletes every key of the range (forms as in {@link RangeQuery}) that exists now. */
+    /** Deletes all keys in a range; {@code end} is as in {@link RangeQuery}. */
     public DeleteResult delete(byte[] key, byte[] end) {
         DeleteResult result = new DeleteResult(store);
         KeyScan scan = new KeyScan(
@@ -170,22 +170,22 @@ public final class WriteTxn {
         while (!scan.isDone()) {
             readChunk(scan);
             for (int i = 0; i < scan.size(); i++) {
-                long place = deleteOne(scan.key(i));
-                result.add(store.batch().frame(), place, previousWord);
+                long address = deleteOne(scan.key(i));
+                result.add(store.batch().frame(), address, previousWord);
             }
             scan.clear();
         }
         previousWord = 0;
-        previousPlace = 0;
+        previousAddress = 0;
         return result;
     }
 
-    /** Deletes one key, which exists. */
+    /** Deletes a key that is known to exist. */
     public void deleteExisting(byte[] key) {
         var _ = deleteOne(key);
     }
 
-    /** Returns the place of the tombstone. */
+    /** Deletes one key and returns the address of its tombstone. */
     private long deleteOne(byte[] key) {
         Frame frame = begin(key);
         long revision = baseRevision + 1;
@@ -193,15 +193,15 @@ public final class WriteTxn {
         long stamp = store.lock().writeLock();
         try {
             index.delete(key, revision, frame.nextPlace());
-            written(key, index);
+            onIndexUpdated(key, index);
         } finally {
             store.lock().unlockWrite(stamp);
         }
-        long place = frame.nextPlace();
+        long address = frame.nextPlace();
         frame.tombstone(fields, key);
-        changed(frame, true, key, place);
+        changed(frame, true, key, address);
         nextSub++;
-        return place;
+        return address;
     }
 
     private Frame begin(byte[] key) {
@@ -211,30 +211,30 @@ public final class WriteTxn {
         return store.batch().frame();
     }
 
-    /** Takes over what the index found. */
-    private void written(byte[] key, KeyIndex index) {
+    /** Captures the result of an index update. Requires the write lock. */
+    private void onIndexUpdated(byte[] key, KeyIndex index) {
         previousKey = key;
         previousWord = index.previousWord;
-        previousPlace = index.previousPlace;
+        previousAddress = index.previousAddress;
         if (index.liveDelta != 0) {
             store.unpublished().add(key, index.liveDelta);
         }
         fields.revision = baseRevision + 1;
         fields.sub = nextSub;
         fields.previousRevision = ChangeWord.revision(previousWord);
-        fields.previousPlace = previousPlace;
+        fields.previousPlace = previousAddress;
     }
 
     /** Tells the batch of the change whose record lies at a place of its frame. */
-    private void changed(Frame frame, boolean delete, byte[] key, long place) {
+    private void changed(Frame frame, boolean delete, byte[] key, long address) {
         long revision = baseRevision + 1;
         if (store.batch().lists(revision)) {
-            store.batch().changed(new Change(revision, delete, key, frame.body(place), previousPlace, store));
+            store.batch().changed(new Change(revision, delete, key, frame.body(address), previousAddress, store));
         }
-        store.written(frame.nextPlace() - place);
+        store.written(frame.nextPlace() - address);
     }
 
-    /** Closes the transaction; its changes are part of the frame that the next commit writes. */
+    /** Ends the transaction. Its changes are written by the next {@link MvccStore#commit}. */
     public void end() {
         if (!ended) {
             ended = true;
@@ -242,11 +242,11 @@ public final class WriteTxn {
         }
     }
 
-    /** What the transaction's own reads run against. */
+    /** The state that the transaction's reads see, including its own writes. */
     private final class OwnSource implements RangeReader.Source {
         @Override
-        public RecordStore.Places places() {
-            return store.batch().places(store);
+        public RecordStore.Places addresses() {
+            return store.batch().addresses(store);
         }
 
         @Override
@@ -266,29 +266,29 @@ public final class WriteTxn {
     }
 
     /**
-     * The keys that one delete removed, ascending. Apply thread, until the commit; views taken from it are valid
-     * until the transaction ends.
+     * The keys that one delete removed, in key order. Usable on the apply thread until the commit; views obtained from
+     * it are valid until the transaction ends.
      *
-     * <p>One delete may remove millions of keys. What has to be known of them is in their tombstones, which follow each
-     * other in the frame under construction, so nothing is kept here but where they begin and which keys had leases.
+     * <p>A delete can remove millions of keys. Their tombstones are contiguous in the pending frame, so this class
+     * stores only the first address and which keys had leases.
      */
     public static final class DeleteResult implements Iterable<DeleteResult.DeletedKey> {
 
         private final StoreState store;
         private final BitSet leased = new BitSet();
         private @Nullable Frame frame;
-        private long firstPlace;
+        private long firstAddress;
         private int count;
 
         DeleteResult(StoreState store) {
             this.store = store;
         }
 
-        /** Adds the next key, given where its tombstone lies and the change word that it had. */
-        void add(Frame written, long place, long previousWord) {
+        /** Adds the next key, given its tombstone's address and its previous change word. */
+        void add(Frame onIndexUpdated, long address, long previousWord) {
             if (count == 0) {
-                frame = written;
-                firstPlace = place;
+                frame = onIndexUpdated;
+                firstAddress = address;
             }
             if (ChangeWord.isLeased(previousWord)) {
                 leased.set(count);
@@ -296,23 +296,22 @@ public final class WriteTxn {
             count++;
         }
 
-        /** Number of keys deleted. */
+        /** Returns the number of deleted keys. */
         public int count() {
             return count;
         }
 
-        /** Whether any of the keys was attached to a lease. */
+        /** Returns whether any deleted key was attached to a lease. */
         public boolean hadLeases() {
             return !leased.isEmpty();
         }
 
-        /** The deleted keys; decoded one by one. */
         @Override
         public Iterator<DeletedKey> iterator() {
             return new Tombstones();
         }
 
-        /** One deleted key. */
+        /** A deleted key. */
         public final class DeletedKey {
             private final StoredRecord tombstone;
             private final boolean hadLease;
@@ -326,19 +325,19 @@ public final class WriteTxn {
                 return tombstone.key();
             }
 
-            /** The lease that the key was attached to, 0 if none; reads the old record only if there was one. */
+            /** Returns the lease that the key was attached to, or 0. Reads a record only if it had one. */
             public long lease() {
                 return hadLease ? previous().lease() : 0;
             }
 
-            /** What the key held before. */
+            /** Returns the key-value that was deleted. */
             public KvView previous() {
                 return store.replaced(tombstone.key(), tombstone.revision(), tombstone.previousPlace());
             }
         }
 
         private final class Tombstones implements Iterator<DeletedKey> {
-            private long place = firstPlace;
+            private long address = firstAddress;
             private int index;
 
             @Override
@@ -352,8 +351,8 @@ public final class WriteTxn {
                 if (tombstones == null || !hasNext()) {
                     throw new NoSuchElementException();
                 }
-                StoredRecord tombstone = tombstones.read(place);
-                place += tombstone.totalBytes();
+                StoredRecord tombstone = tombstones.read(address);
+                address += tombstone.totalBytes();
                 return new DeletedKey(tombstone, leased.get(index++));
             }
         }

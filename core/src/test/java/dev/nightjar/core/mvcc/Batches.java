@@ -13,18 +13,18 @@ import java.util.Random;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** Random commands that can be given to a store and to a model, and given again after a crash. */
+/** Random batches that can be applied to a store and a model, and replayed after a crash. */
 final class Batches {
 
-    /** One change; no value means a delete of the range. */
+    /** A put, or a range delete if the value is null. */
     private record Op(byte[] key, byte[] end, byte @Nullable [] value, long lease) {}
 
     private record RowOp(int type, byte[] id, byte @Nullable [] body) {}
 
-    /** What one commit holds; compacts to a revision if that is not 0. */
+    /** The content of one commit; {@code compactTo} is 0 for no compaction. */
     private record Batch(List<List<Op>> transactions, List<RowOp> rows, long compactTo) {}
 
-    /** What a store has to answer. */
+    /** The expected content of a store. */
     static final class State {
         final Model model = new Model();
         final TreeMap<String, String> rows = new TreeMap<>();
@@ -43,19 +43,19 @@ final class Batches {
         return batches.size();
     }
 
-    /** Forgets the batches behind the first ones. */
-    void cut(int size) {
+    /** Discards all but the first {@code size} batches. */
+    void truncate(int size) {
         batches.subList(size, batches.size()).clear();
     }
 
-    /** What the first batches lead to. */
+    /** Returns the state after the first {@code size} batches. */
     State state(int size) {
         State state = new State();
         batches.subList(0, size).forEach(batch -> apply(state, batch));
         return state;
     }
 
-    /** Makes up a batch that fits behind a state, and enters it there. */
+    /** Generates a batch that is valid in the given state and applies it to that state. */
     void next(State state) {
         List<List<Op>> transactions = new ArrayList<>();
         for (int i = random.nextInt(4); i > 0; i--) {
@@ -86,7 +86,7 @@ final class Batches {
             ops.add(new Op(key(first + i), ONE, value, lease));
         }
         if (random.nextInt(4) == 0) {
-            // Perhaps of keys that the same transaction has just put: the last change of a revision counts.
+            // May delete keys that this transaction has just put; the last change of a revision wins.
             int from = random.nextInt(35);
             ops.add(new Op(key(from), random.nextBoolean() ? ONE : key(from + 4), null, 0));
         }
@@ -127,7 +127,7 @@ final class Batches {
         }
     }
 
-    /** Gives a store the batch of an index, which becomes the applied index. */
+    /** Applies the batch with the given one-based index, which becomes the store's applied index. */
     void apply(MvccStore store, int index) {
         Batch batch = batches.get(index - 1);
         for (List<Op> transaction : batch.transactions) {

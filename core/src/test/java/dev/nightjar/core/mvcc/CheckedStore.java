@@ -4,14 +4,14 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.bytes;
-import static dev.nightjar.core.mvcc.StoreSteps.commit;
-import static dev.nightjar.core.mvcc.StoreSteps.compactAll;
-import static dev.nightjar.core.mvcc.StoreSteps.delete;
-import static dev.nightjar.core.mvcc.StoreSteps.log;
-import static dev.nightjar.core.mvcc.StoreSteps.pack;
-import static dev.nightjar.core.mvcc.StoreSteps.put;
-import static dev.nightjar.core.mvcc.StoreSteps.putMany;
+import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
+import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
+import static dev.nightjar.core.mvcc.StoreTestUtil.compactAll;
+import static dev.nightjar.core.mvcc.StoreTestUtil.delete;
+import static dev.nightjar.core.mvcc.StoreTestUtil.log;
+import static dev.nightjar.core.mvcc.StoreTestUtil.merge;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
+import static dev.nightjar.core.mvcc.StoreTestUtil.putMany;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -32,16 +32,16 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 
-/** A store with something of everything, and checks of it that see to it that nothing changes. */
+/** A fixture for offline checks, with helpers that also assert that a check modifies no file. */
 public final class CheckedStore {
 
     public static final Path STORE = Path.of("/store");
     public static final Path DATA = STORE.resolve("data-00000001");
-    public static final Path IMAGE = DATA.resolve("index");
+    public static final Path SNAPSHOT = DATA.resolve("index");
 
     private CheckedStore() {}
 
-    /** Superseded and deleted keys, packed files, an image, and records behind it. */
+    /** Writes superseded and deleted keys, merged segments, an index snapshot, and records after the snapshot. */
     public static void fill(MvccStore store) throws IOException {
         for (int i = 0; i < 4; i++) {
             putMany(store, 60, "value " + i);
@@ -52,30 +52,31 @@ public final class CheckedStore {
         store.compact(store.currentRevision() - 2);
         commit(store);
         compactAll(store);
-        pack(store);
-        writeImage(store);
+        merge(store);
+        writeSnapshot(store);
         put(store, "behind", "the image");
         put(store, "000007", "again");
         delete(store, "000008");
     }
 
-    public static void writeImage(MvccStore store) throws IOException {
+    public static void writeSnapshot(MvccStore store) throws IOException {
         boolean more = true;
         while (more) {
             more = store.compaction().imageStep();
         }
     }
 
-    /** Checks a store and sees to it that nothing changes. */
+    /** Checks the store and asserts that no file changed. */
     public static List<CheckResult> check(HostileFileSystem disk) throws IOException {
-        return unchanged(disk, STORE, StoreCheck::check);
+        return runReadOnly(disk, STORE, StoreCheck::check);
     }
 
     public interface Check {
         void run(FileSystem files, Path directory, Consumer<CheckResult> report) throws IOException;
     }
 
-    public static List<CheckResult> unchanged(HostileFileSystem disk, Path directory, Check check) throws IOException {
+    public static List<CheckResult> runReadOnly(HostileFileSystem disk, Path directory, Check check)
+            throws IOException {
         List<CheckResult> results = new ArrayList<>();
         Map<Path, String> before = contents(disk, directory);
         disk.stopAfter(0);
@@ -105,7 +106,7 @@ public final class CheckedStore {
                 .toList();
     }
 
-    public static List<Finding> damages(HostileFileSystem disk) throws IOException {
+    public static List<Finding> corruptions(HostileFileSystem disk) throws IOException {
         return findings(disk).stream().filter(Finding::isDamage).toList();
     }
 
@@ -122,10 +123,10 @@ public final class CheckedStore {
         }
     }
 
-    /** Whether a start, or the scrub that follows it, refuses the store. */
-    public static boolean isRefused(HostileFileSystem disk) throws IOException {
+    /** Returns whether startup, or the scrub that follows it, rejects the store. */
+    public static boolean isRejected(HostileFileSystem disk) throws IOException {
         try (MvccStore store = MvccStore.open(log(disk.copy(), "/store"))) {
-            StoreSteps.scrub(store);
+            StoreTestUtil.scrub(store);
             return false;
         } catch (CorruptStoreException | UncheckedIOException e) {
             assertThatThrownBy(() -> StoreFigures.read(disk, STORE))

@@ -4,19 +4,19 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.all;
-import static dev.nightjar.core.mvcc.StoreSteps.bytes;
-import static dev.nightjar.core.mvcc.StoreSteps.commit;
-import static dev.nightjar.core.mvcc.StoreSteps.compactAll;
-import static dev.nightjar.core.mvcc.StoreSteps.compactAndPack;
-import static dev.nightjar.core.mvcc.StoreSteps.delete;
-import static dev.nightjar.core.mvcc.StoreSteps.overwrite;
-import static dev.nightjar.core.mvcc.StoreSteps.pack;
-import static dev.nightjar.core.mvcc.StoreSteps.put;
-import static dev.nightjar.core.mvcc.StoreSteps.putMany;
-import static dev.nightjar.core.mvcc.StoreSteps.range;
-import static dev.nightjar.core.mvcc.StoreSteps.scan;
-import static dev.nightjar.core.mvcc.StoreSteps.text;
+import static dev.nightjar.core.mvcc.StoreTestUtil.all;
+import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
+import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
+import static dev.nightjar.core.mvcc.StoreTestUtil.compactAll;
+import static dev.nightjar.core.mvcc.StoreTestUtil.compactAndMerge;
+import static dev.nightjar.core.mvcc.StoreTestUtil.delete;
+import static dev.nightjar.core.mvcc.StoreTestUtil.merge;
+import static dev.nightjar.core.mvcc.StoreTestUtil.overwrite;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
+import static dev.nightjar.core.mvcc.StoreTestUtil.putMany;
+import static dev.nightjar.core.mvcc.StoreTestUtil.range;
+import static dev.nightjar.core.mvcc.StoreTestUtil.scan;
+import static dev.nightjar.core.mvcc.StoreTestUtil.text;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -38,7 +38,7 @@ class CompactionTest {
     private final MemoryRecordStore records = new MemoryRecordStore();
 
     @Test
-    void compactionTakesEffectWithPublicationAndKeepsWhatIsVisible() throws IOException {
+    void compaction_takes_effect_on_publish_and_keeps_visible_values() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             put(store, "a", "1");
             put(store, "a", "2");
@@ -66,9 +66,9 @@ class CompactionTest {
     }
 
     @Test
-    void keptHistoryStaysWholeWhateverIsCompactedAfterwards() throws IOException {
+    void retained_history_survives_later_compactions() throws IOException {
         HostileFileSystem files = new HostileFileSystem();
-        try (MvccStore store = MvccStore.open(StoreSteps.log(files, "/store"))) {
+        try (MvccStore store = MvccStore.open(StoreTestUtil.log(files, "/store"))) {
             put(store, "a", "1");
             store.compact(2);
             commit(store);
@@ -79,7 +79,7 @@ class CompactionTest {
             overwrite(store, 1000);
             store.compact(store.publishedRevision());
             commit(store);
-            compactAndPack(store);
+            compactAndMerge(store);
             assertThat(store.changes().scan(3, 4, _ -> true)).isEqualTo(-1);
             assertThat(kept.publishedRevision()).isEqualTo(4);
             assertThat(kept.compactedRevision()).isEqualTo(2);
@@ -95,7 +95,7 @@ class CompactionTest {
     }
 
     @Test
-    void keptHistoryHasWhatIsCommittedTogetherWithTheCompaction() throws IOException {
+    void retained_history_includes_the_batch_that_compacts() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             WriteTxn txn = store.begin();
             txn.put(bytes("a"), ByteBuffer.wrap(bytes("1")), 0);
@@ -114,7 +114,7 @@ class CompactionTest {
     }
 
     @Test
-    void packingSyncsALargeFileByAndByAndNotAllAtItsEnd() throws IOException {
+    void merge_syncs_a_large_segment_incrementally() throws IOException {
         HostileFileSystem files = new HostileFileSystem();
         SegmentLog.Options options = new SegmentLog.Options(files, Path.of("/store"), 32 << 20, 7, Runnable::run);
         try (MvccStore store = MvccStore.open(SegmentLog.open(options))) {
@@ -126,18 +126,18 @@ class CompactionTest {
             commit(store);
             compactAll(store);
             long before = files.syncs();
-            pack(store);
-            // Some 8 MiB are kept of the file, and synced when they are more than a quarter of a mebibyte.
+            merge(store);
+            // About 8 MiB survive the merge, with an fsync after every 256 KiB.
             assertThat(files.syncs() - before).isBetween(20L, 60L);
             assertThat(range(store, all())).hasSize(6_000);
         }
     }
 
     @Test
-    void keysWithManyChangesAreForgottenInSmallStepsAndAnImageSeesNoneHalfDone() throws IOException {
+    void long_history_is_compacted_in_steps_that_a_snapshot_waits_for() throws IOException {
         HostileFileSystem files = new HostileFileSystem();
         SegmentLog.Options options = new SegmentLog.Options(files, Path.of("/store"), 32 << 20, 7, Runnable::run);
-        int changes = 20 * IndexCompaction.MOST_DROPPED;
+        int changes = 20 * IndexCompaction.MAX_DROPPED_PER_STEP;
         try (MvccStore store = MvccStore.open(SegmentLog.open(options))) {
             for (int i = 0; i < changes; i++) {
                 put(store, "busy", "v" + i);
@@ -153,11 +153,15 @@ class CompactionTest {
             }
             assertThat(before - store.sizeInUseBytes()).isLessThan(before / 10);
 
-            long begun = store.sizeInUseBytes();
+            long beforeSnapshot = store.sizeInUseBytes();
             assertThat(store.compaction().imageStep()).isTrue();
-            assertThat(store.compaction().forgetStep(1000)).as("an image waits").isTrue();
-            assertThat(store.compaction().packStep(false)).as("an image waits").isTrue();
-            assertThat(begun - store.sizeInUseBytes()).isLessThan(before / 10);
+            assertThat(store.compaction().forgetStep(1000))
+                    .as("paused for the snapshot")
+                    .isTrue();
+            assertThat(store.compaction().packStep(false))
+                    .as("paused for the snapshot")
+                    .isTrue();
+            assertThat(beforeSnapshot - store.sizeInUseBytes()).isLessThan(before / 10);
             boolean more = true;
             while (more) {
                 more = store.compaction().imageStep();
@@ -167,7 +171,7 @@ class CompactionTest {
         try (MvccStore store = MvccStore.open(SegmentLog.open(options))) {
             compactAll(store);
             long record = store.sizeInUseBytes() / 4;
-            assertThat(record).as("three puts and a deletion are left").isLessThan(100);
+            assertThat(record).as("three puts and a tombstone remain").isLessThan(100);
             assertThat(range(store, all())).containsExactly("busy=last");
             assertThat(range(store, all().atRevision(store.compactedRevision())))
                     .containsExactly("busy=v" + (changes - 1), "gone=v" + (changes - 1));
@@ -175,7 +179,7 @@ class CompactionTest {
     }
 
     @Test
-    void compactionToZeroOfAStoreThatWasNeverCompactedSucceedsOnce() throws IOException {
+    void first_compaction_to_revision_zero_succeeds_once() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             store.compact(0);
             commit(store);
@@ -187,7 +191,7 @@ class CompactionTest {
     }
 
     @Test
-    void runningReadKeepsItsRevisionFromPhysicalCompaction() throws IOException {
+    void pinned_revision_is_not_physically_compacted() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             put(store, "a", "1");
             put(store, "a", "2");
@@ -204,17 +208,17 @@ class CompactionTest {
     }
 
     @Test
-    void readThatIsOvertakenByWritesAndCompactionBetweenItsChunksGoesOnAtItsRevision() throws IOException {
+    void read_keeps_its_revision_when_compacted_between_chunks() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             int count = 2 * KeyScan.CHUNK_ENTRIES;
             putMany(store, count, "old");
-            RangeReader.Source disturbed = disturbedAfterFirstChunk(new PublishedSource(store.openScope()), () -> {
+            RangeReader.Source intercepted = interceptFirstRead(new PublishedSource(store.openScope()), () -> {
                 putMany(store, count, "new");
                 store.compact(store.currentRevision());
                 commit(store);
                 compactAll(store);
             });
-            RangeResult result = new RangeReader(store.state(), disturbed, all()).read();
+            RangeResult result = new RangeReader(store.state(), intercepted, all()).read();
             assertThat(result.count()).isEqualTo(count);
             assertThat(result.kvs())
                     .hasSize(count)
@@ -223,20 +227,20 @@ class CompactionTest {
         }
     }
 
-    /** Places are read when a chunk has been taken from the index, outside of its lock. */
-    private static RangeReader.Source disturbedAfterFirstChunk(RangeReader.Source source, Runnable disturbance) {
+    /** Runs an action at the first record read, which happens between chunks and outside the index's lock. */
+    private static RangeReader.Source interceptFirstRead(RangeReader.Source source, Runnable action) {
         return new RangeReader.Source() {
-            private boolean disturbed;
+            private boolean intercepted;
 
             @Override
-            public RecordStore.Places places() {
-                RecordStore.Places places = source.places();
-                return place -> {
-                    if (!disturbed) {
-                        disturbed = true;
-                        disturbance.run();
+            public RecordStore.Places addresses() {
+                RecordStore.Places addresses = source.addresses();
+                return address -> {
+                    if (!intercepted) {
+                        intercepted = true;
+                        action.run();
                     }
-                    return places.read(place);
+                    return addresses.read(address);
                 };
             }
 
@@ -258,9 +262,9 @@ class CompactionTest {
     }
 
     @Test
-    void compactStepIsBounded() throws IOException {
+    void compact_step_is_bounded() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
-            int pages = 3 * Compaction.PAGES_IN_STEP;
+            int pages = 3 * Compaction.PAGES_PER_STEP;
             WriteTxn txn = store.begin();
             for (int i = 0; i < pages * 110; i++) {
                 txn.put(bytes("%08d".formatted(i)), ByteBuffer.allocate(0), 0);
@@ -278,22 +282,22 @@ class CompactionTest {
     }
 
     @Test
-    void previousIsTheReplacedValueAlsoOfAChangeThatCompactionHasPassed() throws IOException {
+    void previous_value_is_available_at_the_compacted_revision() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             put(store, "a", "1");
             Change second = put(store, "a", "2");
             Change third = put(store, "a", "3");
-            Change gone = delete(store, "a");
-            Change back = put(store, "a", "4");
+            Change deleted = delete(store, "a");
+            Change recreated = put(store, "a", "4");
             assertThat(store.changes().previous(second)).isNotNull();
             assertThat(second.cachedPrevious())
-                    .as("kept with the change only by who charges for it")
+                    .as("cached only by a caller that charges for it")
                     .isNull();
-            assertThat(store.changes().previousLength(gone)).isEqualTo(third.keyValue().length);
-            assertThat(store.changes().previousLength(back)).isEqualTo(-1);
-            assertThat(store.changes().previous(gone)).isEqualTo(third.keyValue());
-            assertThat(back.previousPlace()).isZero();
-            assertThat(store.changes().previous(back)).isNull();
+            assertThat(store.changes().previousLength(deleted)).isEqualTo(third.keyValue().length);
+            assertThat(store.changes().previousLength(recreated)).isEqualTo(-1);
+            assertThat(store.changes().previous(deleted)).isEqualTo(third.keyValue());
+            assertThat(recreated.previousPlace()).isZero();
+            assertThat(store.changes().previous(recreated)).isNull();
             store.compact(4);
             commit(store);
             while (store.compaction().forgetStep(Long.MAX_VALUE)) {
@@ -304,7 +308,7 @@ class CompactionTest {
             assertThat(store.changes().previous(scanned))
                     .as("of a change at the compacted revision")
                     .isEqualTo(second.keyValue());
-            assertThat(store.changes().previous(gone)).isEqualTo(third.keyValue());
+            assertThat(store.changes().previous(deleted)).isEqualTo(third.keyValue());
         }
     }
 }

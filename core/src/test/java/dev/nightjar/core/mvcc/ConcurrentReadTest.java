@@ -23,7 +23,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Readers, a compacting thread and scans beside the writer, on real files. */
+/** Runs readers, history scans and compaction concurrently with the writer, on real files. */
 class ConcurrentReadTest {
 
     private static final byte[] ALL = {0};
@@ -32,15 +32,15 @@ class ConcurrentReadTest {
 
     private final AtomicBoolean stop = new AtomicBoolean();
 
-    /** Left by each reader when it has done something beside the writer. */
-    private final CountDownLatch idle = new CountDownLatch(4);
+    /** Counted down by each background thread once it has made progress. */
+    private final CountDownLatch progress = new CountDownLatch(4);
 
     /**
-     * Every transaction writes its number into all keys of one of ten groups, and creates or deletes the group's
-     * marker. So at any revision all keys of a group hold the same number, and each group has a fixed number of keys.
+     * Each transaction writes its revision to all keys of one of ten groups and toggles the group's marker key. At any
+     * revision, therefore, all keys of a group have the same value.
      */
     @Test
-    void readersSeeWholeRevisionsOnly(@TempDir Path directory) throws Exception {
+    void readers_see_whole_revisions_only(@TempDir Path directory) throws Exception {
         SegmentLog log =
                 SegmentLog.open(new SegmentLog.Options(FileSystem.real(), directory, 1 << 17, 7, Runnable::run));
         try (ExecutorService threads = Executors.newFixedThreadPool(4);
@@ -53,7 +53,7 @@ class ConcurrentReadTest {
             readers.add(threads.submit(() -> compact(store)));
             try {
                 boolean allRun = true;
-                for (int batch = 1; batch < BATCHES || (allRun && idle.getCount() > 0); batch++) {
+                for (int batch = 1; batch < BATCHES || (allRun && progress.getCount() > 0); batch++) {
                     write(store, batch);
                     allRun = readers.stream().noneMatch(Future::isDone);
                 }
@@ -109,15 +109,15 @@ class ConcurrentReadTest {
                 assertThat(again.kvs().getFirst().value())
                         .isEqualTo(result.kvs().getFirst().value());
             }
-            reads = count(reads);
+            reads = increment(reads);
         }
         return reads;
     }
 
-    /** One more. */
-    private long count(long before) {
+    /** Increments a progress counter and signals the first increment. */
+    private long increment(long before) {
         if (before == 0) {
-            idle.countDown();
+            progress.countDown();
         }
         return before + 1;
     }
@@ -139,7 +139,7 @@ class ConcurrentReadTest {
         }
     }
 
-    /** Reads of many chunks are never overtaken by compaction. */
+    /** A read that spans several chunks is never overtaken by compaction. */
     private long readAll(MvccStore store) {
         long reads = 0;
         while (!stop.get()) {
@@ -154,7 +154,7 @@ class ConcurrentReadTest {
                 }
             }
             assertThat(at).isEqualTo(result.kvs().size());
-            reads = count(reads);
+            reads = increment(reads);
         }
         return reads;
     }
@@ -179,20 +179,20 @@ class ConcurrentReadTest {
             assertThat(last[1]).isEqualTo((to - from + 1) * 101);
             assertThat(last[0]).isEqualTo(last[1] == 0 ? 0 : to);
             next = to + 1;
-            scans = count(scans);
+            scans = increment(scans);
         }
         return scans;
     }
 
     private long compact(MvccStore store) throws IOException {
         long steps = 0;
-        long packed = 0;
+        long merged = 0;
         while (!stop.get()) {
             store.compaction().forgetStep(Long.MAX_VALUE);
-            packed = store.compaction().packStep(false) ? count(packed) : packed;
+            merged = store.compaction().packStep(false) ? increment(merged) : merged;
             steps++;
         }
-        assertThat(packed).isPositive();
+        assertThat(merged).isPositive();
         return steps;
     }
 }

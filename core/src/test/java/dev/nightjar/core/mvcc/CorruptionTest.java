@@ -4,15 +4,15 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.ALL;
-import static dev.nightjar.core.mvcc.StoreSteps.NEVER;
-import static dev.nightjar.core.mvcc.StoreSteps.all;
-import static dev.nightjar.core.mvcc.StoreSteps.bytes;
-import static dev.nightjar.core.mvcc.StoreSteps.log;
-import static dev.nightjar.core.mvcc.StoreSteps.overwrite;
-import static dev.nightjar.core.mvcc.StoreSteps.put;
-import static dev.nightjar.core.mvcc.StoreSteps.range;
-import static dev.nightjar.core.mvcc.StoreSteps.scrub;
+import static dev.nightjar.core.mvcc.StoreTestUtil.ALL;
+import static dev.nightjar.core.mvcc.StoreTestUtil.NEVER;
+import static dev.nightjar.core.mvcc.StoreTestUtil.all;
+import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
+import static dev.nightjar.core.mvcc.StoreTestUtil.log;
+import static dev.nightjar.core.mvcc.StoreTestUtil.overwrite;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
+import static dev.nightjar.core.mvcc.StoreTestUtil.range;
+import static dev.nightjar.core.mvcc.StoreTestUtil.scrub;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -36,7 +36,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** A flipped byte in a segment never changes the result of a read, and is found without one. */
+/** A flipped bit in a segment never changes the result of a read, and a scrub always detects it. */
 class CorruptionTest {
     private static final Path DATA = Path.of("/store/data-00000001");
     private static final Map<String, Function<MvccStore, Object>> READS = reads();
@@ -50,7 +50,7 @@ class CorruptionTest {
         reads.put("keys only", store -> chunks(store, keysOnly));
         reads.put(
                 "sorted",
-                store -> StoreSteps.keys(
+                store -> StoreTestUtil.keys(
                         store, all().withSort(RangeQuery.SortTarget.VALUE, RangeQuery.SortOrder.DESCEND)));
         reads.put(
                 "past count",
@@ -59,17 +59,17 @@ class CorruptionTest {
         reads.put("history", CorruptionTest::history);
         reads.put("hash", store -> store.computeHash(0, NEVER));
         reads.put("backup", CorruptionTest::backup);
-        reads.put("rows", store -> StoreSteps.rows(store, SampleStore.ROW_TYPE));
+        reads.put("rows", store -> StoreTestUtil.rows(store, SampleStore.ROW_TYPE));
         return reads;
     }
 
     private static String chunks(MvccStore store, RangeQuery query) {
         try (RangeCursor cursor = store.cursor(query, ResponseBudget.UNLIMITED)) {
-            return copyRest(cursor);
+            return drain(cursor);
         }
     }
 
-    private static String copyRest(RangeCursor cursor) {
+    private static String drain(RangeCursor cursor) {
         StringBuilder copied = new StringBuilder();
         while (!cursor.isDone()) {
             ByteBuffer chunk = ByteBuffer.allocate(1500);
@@ -79,7 +79,7 @@ class CorruptionTest {
         return copied.toString();
     }
 
-    /** Reads what compares, {@code ignore_value} and {@code ignore_lease} read. */
+    /** Reads the fields that compares, {@code ignore_value} and {@code ignore_lease} use. */
     private static List<Object> readInTransaction(MvccStore store) {
         WriteTxn txn = store.begin();
         try {
@@ -97,7 +97,7 @@ class CorruptionTest {
 
     private static List<Object> history(MvccStore store) {
         List<Object> events = new ArrayList<>();
-        for (Change change : StoreSteps.scan(store, store.compactedRevision() + 1)) {
+        for (Change change : StoreTestUtil.scan(store, store.compactedRevision() + 1)) {
             byte[] previous = store.changes().previous(change);
             events.add(List.of(
                     change.revision(),
@@ -130,22 +130,22 @@ class CorruptionTest {
         return results;
     }
 
-    private static void assertCorrectOrRefused(MvccStore store, Map<String, Object> expected, Path file, int offset) {
+    private static void assertCorrectOrRejected(MvccStore store, Map<String, Object> expected, Path file, int offset) {
         READS.forEach((name, read) -> {
             try {
                 assertThat(read.apply(store))
                         .as("%s after a flip at %s, offset %d", name, file, offset)
                         .isEqualTo(expected.get(name));
             } catch (UncheckedIOException e) {
-                assertNames(e.getCause(), file, offset);
+                assertReportsCorruption(e.getCause(), file, offset);
             }
         });
         assertThatThrownBy(() -> scrub(store))
                 .as("scrub after a flip at %s, offset %d", file, offset)
-                .satisfies(e -> assertNames(e.getCause(), file, offset));
+                .satisfies(e -> assertReportsCorruption(e.getCause(), file, offset));
     }
 
-    private static void assertNames(@Nullable Throwable failure, Path file, int offset) {
+    private static void assertReportsCorruption(@Nullable Throwable failure, Path file, int offset) {
         assertThat(failure).isInstanceOfSatisfying(CorruptStoreException.class, finding -> {
             assertThat(finding.file()).isEqualTo(file.toString());
             assertThat(finding.offset()).isLessThanOrEqualTo(offset);
@@ -163,7 +163,7 @@ class CorruptionTest {
                 .toList();
     }
 
-    /** Flips a bit of a text in the first segment that has it, and returns the action that undoes this. */
+    /** Flips a bit of a string in the first segment that contains it, and returns an action that undoes the flip. */
     private static Runnable flip(HostileFileSystem files, String text) {
         for (Path segment : segments(files)) {
             int offset = new String(files.content(segment), ISO_8859_1).lastIndexOf(text);
@@ -187,7 +187,7 @@ class CorruptionTest {
     @Tag("full")
     @ParameterizedTest
     @EnumSource
-    void flipWhileOpenIsNeverRead(SampleStore sample) throws IOException {
+    void bit_flip_in_an_open_store_is_never_returned(SampleStore sample) throws IOException {
         HostileFileSystem files = sample.create();
         try (MvccStore store = open(files)) {
             Map<String, Object> expected = readAll(store);
@@ -196,7 +196,7 @@ class CorruptionTest {
                 byte[] content = files.content(file);
                 for (int offset = 0; offset < content.length; offset = next(content, offset, 3)) {
                     files.flip(file, offset, 1 << offset % 8);
-                    assertCorrectOrRefused(store, expected, file, offset);
+                    assertCorrectOrRejected(store, expected, file, offset);
                     files.flip(file, offset, 1 << offset % 8);
                 }
             }
@@ -207,7 +207,7 @@ class CorruptionTest {
 
     @ParameterizedTest
     @EnumSource
-    void flipInASealedSegmentWhileClosedIsNeverRead(SampleStore sample) throws IOException {
+    void bit_flip_in_a_sealed_segment_of_a_closed_store_is_never_returned(SampleStore sample) throws IOException {
         HostileFileSystem files = sample.create();
         Map<String, Object> expected;
         try (MvccStore store = open(files.copy())) {
@@ -221,17 +221,17 @@ class CorruptionTest {
                 damaged.flip(file, offset, 1 << offset % 8);
                 try (MvccStore store = open(damaged)) {
                     opened++;
-                    assertCorrectOrRefused(store, expected, file, offset);
+                    assertCorrectOrRejected(store, expected, file, offset);
                 } catch (CorruptStoreException e) {
-                    assertNames(e, file, offset);
+                    assertReportsCorruption(e, file, offset);
                 }
             }
         }
-        assertThat(opened).as("starts that did not read the segment").isPositive();
+        assertThat(opened).as("startups that did not read the segment").isPositive();
     }
 
     @Test
-    void filesWithoutRecordChecksumsOpenInstallAndGrow() throws IOException {
+    void files_without_record_checksums_open_install_and_grow() throws IOException {
         HostileFileSystem old = SampleStore.WITHOUT_RECORD_CHECKSUMS.create();
         HostileFileSystem current = SampleStore.CURRENT.create();
         try (MvccStore upgraded = open(old);
@@ -246,7 +246,7 @@ class CorruptionTest {
             assertThat(readAll(follower)).isEqualTo(readAll(referenceFollower));
             for (MvccStore store : List.of(upgraded, reference)) {
                 overwrite(store, 40);
-                StoreSteps.compactAndPack(store);
+                StoreTestUtil.compactAndMerge(store);
             }
             assertThat(upgraded.computeHash(0, NEVER)).isEqualTo(reference.computeHash(0, NEVER));
             assertThat(scrub(upgraded)).isEqualTo(upgraded.sizeBytes());
@@ -255,7 +255,7 @@ class CorruptionTest {
 
     @ParameterizedTest
     @EnumSource
-    void findingSurvivesRestartsUntilTheFileIsRestored(SampleStore sample) throws IOException {
+    void detected_corruption_persists_until_the_file_is_restored(SampleStore sample) throws IOException {
         HostileFileSystem files = sample.create();
         Runnable restore = flip(files, "survives");
         try (MvccStore store = open(files)) {
@@ -272,7 +272,7 @@ class CorruptionTest {
     }
 
     @Test
-    void findingInTheLastSyncedFrameIsNotTakenForATornWrite() throws IOException {
+    void corruption_in_the_last_synced_frame_is_not_treated_as_a_torn_write() throws IOException {
         HostileFileSystem files = new HostileFileSystem();
         try (MvccStore store = open(files)) {
             put(store, "key", "canary");
@@ -281,27 +281,27 @@ class CorruptionTest {
             assertThatThrownBy(() -> range(store, all())).hasCauseInstanceOf(CorruptStoreException.class);
 
             assertThatThrownBy(() -> open(files.copy())).isInstanceOf(CorruptStoreException.class);
-            assertThat(CheckedStore.damages(files.copy())).isNotEmpty();
+            assertThat(CheckedStore.corruptions(files.copy())).isNotEmpty();
         }
     }
 
     @Test
-    void tailIsNotCutIfAMergeHasDroppedWhatItSuperseded() throws IOException {
+    void tail_is_not_truncated_if_a_merge_dropped_records_it_superseded() throws IOException {
         HostileFileSystem files = new HostileFileSystem();
         try (MvccStore store = open(files)) {
             put(store, "key", "x".repeat(5000));
             put(store, "key", "canary");
-            StoreSteps.compactAndPack(store);
+            StoreTestUtil.compactAndMerge(store);
             HostileFileSystem killed = files.copy();
             flip(killed, "canary");
 
-            assertThat(CheckedStore.damages(killed)).isNotEmpty();
+            assertThat(CheckedStore.corruptions(killed)).isNotEmpty();
             assertThatThrownBy(() -> open(killed)).isInstanceOf(CorruptStoreException.class);
         }
     }
 
     @Test
-    void flipWhileAResponseWaitsForItsClientIsNotSent() throws IOException {
+    void bit_flip_during_a_paused_response_is_not_sent() throws IOException {
         for (int length : new int[] {100, 3000, 20_000}) {
             HostileFileSystem files = new HostileFileSystem();
             try (MvccStore store = open(files)) {
@@ -315,7 +315,7 @@ class CorruptionTest {
                     Change change = Objects.requireNonNull(changes.next());
                     cursor.copy(ByteBuffer.allocate(50));
                     flip(files, "canary");
-                    assertThatThrownBy(() -> copyRest(cursor)).hasCauseInstanceOf(CorruptStoreException.class);
+                    assertThatThrownBy(() -> drain(cursor)).hasCauseInstanceOf(CorruptStoreException.class);
                     assertThatThrownBy(view::encoded).hasCauseInstanceOf(CorruptStoreException.class);
                     assertThatThrownBy(change::keyValue).hasCauseInstanceOf(CorruptStoreException.class);
                 }
@@ -324,7 +324,7 @@ class CorruptionTest {
     }
 
     @Test
-    void scrubCoversFramesThatSpanItsSteps() throws IOException {
+    void scrub_covers_frames_that_span_its_steps() throws IOException {
         // The second frame's header is before, across and after the end of the first step of 256 KiB.
         for (int length = 261_820; length < 261_960; length += 20) {
             HostileFileSystem files = new HostileFileSystem();

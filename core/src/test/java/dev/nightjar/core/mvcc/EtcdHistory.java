@@ -16,8 +16,8 @@ import java.util.TreeMap;
 import java.util.zip.CRC32C;
 
 /**
- * A history as etcd stores and hashes it, written down as plainly as possible: compaction takes records away at once,
- * and a hash goes over those that are left.
+ * A naive model of how etcd stores and hashes history: compaction deletes records immediately, and a hash covers the
+ * remaining ones.
  */
 final class EtcdHistory {
 
@@ -55,7 +55,7 @@ final class EtcdHistory {
         compacted = revision;
     }
 
-    /** What is known of compactions is gone. */
+    /** Discards the compaction hashes, as a restart does. */
     void restart() {
         compactions.clear();
     }
@@ -65,7 +65,7 @@ final class EtcdHistory {
         return known == null ? compute(revision) : known;
     }
 
-    /** The hash over what is left, also if that of a compaction is known. */
+    /** Hashes the remaining records, ignoring stored compaction hashes. */
     KvHash compute(long revision) {
         Set<Position> keep = newest(revision);
         keep.removeIf(this::tombstone);
@@ -76,7 +76,7 @@ final class EtcdHistory {
         return Objects.requireNonNull(records.get(at)).tombstone();
     }
 
-    /** The newest record of each key at or below a revision. */
+    /** Returns the newest record of each key at or below a revision. */
     private Set<Position> newest(long revision) {
         TreeMap<byte[], Position> byKey = new TreeMap<>(Arrays::compareUnsigned);
         records.headMap(new Position(revision + 1, 0)).forEach((at, entry) -> byKey.put(entry.key(), at));

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.ALL;
-import static dev.nightjar.core.mvcc.StoreSteps.all;
+import static dev.nightjar.core.mvcc.StoreTestUtil.ALL;
+import static dev.nightjar.core.mvcc.StoreTestUtil.all;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -19,14 +19,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 
-/** What a store has to answer after some batches, whatever it has gone through. */
+/** Asserts that a store has the expected content after a number of batches. */
 final class ExpectedStore {
     private final Batches batches;
     private final int size;
     private final Random random;
     private final Batches.State state;
 
-    /** @param size of the batches that were applied */
+    /** Creates the expectation for the first {@code size} batches. */
     ExpectedStore(Batches batches, int size, Random random) {
         this.batches = batches;
         this.size = size;
@@ -45,7 +45,7 @@ final class ExpectedStore {
         assertThat(rows(store)).isEqualTo(state.rows);
         for (long at = Math.max(model.compacted, 1); at <= model.revision; at++) {
             if (at == model.revision || random.nextInt(8) == 0) {
-                checkAnswer(store.range(all().atRevision(at)), at);
+                checkResult(store.range(all().atRevision(at)), at);
             }
         }
         assertThat(store.keyCount())
@@ -78,13 +78,13 @@ final class ExpectedStore {
         return rows;
     }
 
-    /** Checks what a read of all keys at a revision has found. */
-    void checkAnswer(RangeResult answer, long at) {
-        assertThat(answers(answer)).isEqualTo(expected(state.model, at));
+    /** Checks the result of reading all keys at a revision. */
+    void checkResult(RangeResult result, long at) {
+        assertThat(actual(result)).isEqualTo(expected(state.model, at));
     }
 
-    private static List<String> answers(RangeResult answer) {
-        return answer.kvs().stream()
+    private static List<String> actual(RangeResult result) {
+        return result.kvs().stream()
                 .map(kv -> {
                     byte[] copy = new byte[kv.encodedLength()];
                     kv.copyEncoded(copy, 0, copy.length);

@@ -23,18 +23,18 @@ class KeyHistoryTest {
         history.close();
     }
 
-    /** What a list should hold, and its number. */
+    /** A list's id and expected content. */
     private static final class Expected {
         int id;
         final List<Long> revisions = new ArrayList<>();
     }
 
-    private static long placeOf(long revision) {
+    private static long addressOf(long revision) {
         return ~revision;
     }
 
     private void push(Expected list, long revision) {
-        list.id = history.push(list.id, ChangeWord.put(revision, false), placeOf(revision));
+        list.id = history.append(list.id, ChangeWord.put(revision, false), addressOf(revision));
         list.revisions.add(revision);
     }
 
@@ -54,7 +54,7 @@ class KeyHistoryTest {
             assertThat(ChangeWord.revision(history.word(list.id, i)))
                     .as("seed %d", seed)
                     .isEqualTo(revision);
-            assertThat(history.place(list.id, i)).as("seed %d", seed).isEqualTo(placeOf(revision));
+            assertThat(history.address(list.id, i)).as("seed %d", seed).isEqualTo(addressOf(revision));
         }
         int at = random.nextInt(list.revisions.size());
         assertThat(history.floor(list.id, list.revisions.get(at)))
@@ -66,7 +66,7 @@ class KeyHistoryTest {
     }
 
     @Test
-    void lists_of_all_lengths_hold_what_was_pushed_and_not_dropped() {
+    void lists_match_a_model_under_random_appends_and_drops() {
         List<Expected> lists = new ArrayList<>();
         long revision = 1;
         for (int i = 0; i < 300; i++) {
@@ -92,34 +92,34 @@ class KeyHistoryTest {
     }
 
     @Test
-    void a_list_with_memory_of_its_own_gives_it_back_when_it_is_short_again() {
+    void dedicated_slab_is_freed_when_its_list_shrinks() {
         Expected other = new Expected();
         push(other, 1);
         Expected list = new Expected();
-        for (int i = 0; i < 3 * KeyHistory.MOST_IN_SLAB; i++) {
+        for (int i = 0; i < 3 * KeyHistory.MAX_SHARED_CAPACITY; i++) {
             push(list, 2 + i);
         }
         check(list);
-        long own = 4L * KeyHistory.MOST_IN_SLAB * KeyHistory.PAIR_BYTES + KeyHistory.HEADER_BYTES;
-        long withOwn = history.memoryBytes();
-        assertThat(withOwn).isGreaterThan(own);
+        long dedicatedBytes = 4L * KeyHistory.MAX_SHARED_CAPACITY * KeyHistory.PAIR_BYTES + KeyHistory.HEADER_BYTES;
+        long totalBytes = history.memoryBytes();
+        assertThat(totalBytes).isGreaterThan(dedicatedBytes);
 
-        drop(list, 3 * KeyHistory.MOST_IN_SLAB - 3);
+        drop(list, 3 * KeyHistory.MAX_SHARED_CAPACITY - 3);
         check(list);
         check(other);
-        assertThat(history.memoryBytes()).isEqualTo(withOwn - own);
+        assertThat(history.memoryBytes()).isEqualTo(totalBytes - dedicatedBytes);
     }
 
     @Test
-    void what_has_been_left_is_used_again() {
+    void freed_blocks_are_reused() {
         List<Expected> lists = new ArrayList<>();
         for (int i = 0; i < 50_000; i++) {
             lists.add(new Expected());
             push(lists.get(i), i + 1);
         }
-        long taken = history.memoryBytes();
-        // A header and a change each; slabs are filled to the end.
-        assertThat(taken).isLessThan(50_000 * 25 + KeyHistory.SLAB_BYTES);
+        long allocated = history.memoryBytes();
+        // One header and one pair per list, with no waste within slabs.
+        assertThat(allocated).isLessThan(50_000 * 25 + KeyHistory.SLAB_BYTES);
         for (int round = 0; round < 10; round++) {
             for (Expected list : lists) {
                 drop(list, 1);
@@ -129,19 +129,19 @@ class KeyHistoryTest {
             }
         }
         lists.forEach(this::check);
-        assertThat(history.memoryBytes()).isEqualTo(taken);
+        assertThat(history.memoryBytes()).isEqualTo(allocated);
     }
 
     @Test
-    void a_change_that_moves_is_found_at_its_new_place() {
+    void address_update_affects_only_the_given_change() {
         int id = 0;
         for (int i = 1; i <= 5; i++) {
-            id = history.push(id, ChangeWord.put(10L * i, false), i);
+            id = history.append(id, ChangeWord.put(10L * i, false), i);
         }
-        history.setPlace(id, 2, 333);
-        assertThat(history.place(id, 2)).isEqualTo(333);
-        assertThat(history.place(id, 1)).isEqualTo(2);
-        assertThat(history.place(id, 3)).isEqualTo(4);
+        history.setAddress(id, 2, 333);
+        assertThat(history.address(id, 2)).isEqualTo(333);
+        assertThat(history.address(id, 1)).isEqualTo(2);
+        assertThat(history.address(id, 3)).isEqualTo(4);
         assertThat(history.floor(id, 9)).isEqualTo(-1);
         assertThat(history.floor(id, 49)).isEqualTo(3);
         assertThat(history.floor(id, 1000)).isEqualTo(4);

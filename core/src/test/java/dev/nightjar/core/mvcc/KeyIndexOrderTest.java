@@ -15,7 +15,7 @@ import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** Keys come in any order of blocks, as several clients bring them; each is found at once and after all others. */
+/** Inserts keys in orders that stress prefix compression and page splits. */
 class KeyIndexOrderTest {
 
     private static final int BLOCK = 100;
@@ -23,14 +23,14 @@ class KeyIndexOrderTest {
     private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
     private final Random random = new Random(seed);
 
-    /** A page that is full to the byte with keys that need no heap has no room for a prefix. */
+    /** A page that is exactly full of keys with no heap bytes has no space for a prefix. */
     @Test
-    void aPageThatIsFullToTheByteIsSplitWithoutAPrefix() {
+    void exactly_full_page_is_split_without_a_prefix() {
         insertAndFind(List.of(3, 5, 4, 1, 0, 2), "k");
     }
 
     @Test
-    void keysThatComeInBlocksAreFound() {
+    void keys_inserted_in_shuffled_blocks_are_found() {
         for (int round = 0; round < 400; round++) {
             int blocks = 2 + random.nextInt(12);
             List<Integer> order = new ArrayList<>();
@@ -44,9 +44,9 @@ class KeyIndexOrderTest {
         }
     }
 
-    /** Few letters and all lengths: prefixes that cost more than they save, and those that are whole keys. */
+    /** A small alphabet produces prefixes that cost more than they save, and prefixes that are whole keys. */
     @Test
-    void keysOfAllLengthsInAnyOrderAreFound() {
+    void keys_of_all_lengths_in_any_order_are_found() {
         for (int round = 0; round < 60; round++) {
             Set<String> unique = new LinkedHashSet<>();
             int longest = 3 + random.nextInt(24);

@@ -34,28 +34,28 @@ class KeyIndexTest {
     }
 
     @Test
-    void keysInOrderFillTheirPages() {
+    void keys_in_order_fill_their_pages() {
         putAll(30_000, i -> "/registry/pods/%08d".formatted(i));
         check();
-        // Ascending keys leave full pages behind; half-full ones would take twice the memory.
+        // Ascending inserts leave full pages; half-full pages would need twice the memory.
         assertThat(index.pages().memoryBytes() / 30_000).isLessThan(70);
     }
 
     @Test
-    void keysInReverseOrder() {
+    void keys_in_reverse_order_are_found() {
         putAll(20_000, i -> "/registry/pods/%08d".formatted(20_000 - i));
         check();
     }
 
     @Test
-    void keysInRandomOrderStayWithinTheMemoryBound() {
+    void keys_in_random_order_stay_within_the_memory_bound() {
         putAll(30_000, i -> "/registry/pods/ns-%04d/app-%010d-x7f3a".formatted(i * 7919 % 200, i * 104_729L % 30_011));
         check();
         assertThat(index.pages().memoryBytes() / 30_000).isLessThan(110);
     }
 
     @Test
-    void keysOfAllLengthsAndBytes() {
+    void binary_keys_of_all_lengths_are_found() {
         for (int i = 0; i < 6000; i++) {
             int length = random.nextInt(50) == 0 ? 990 + random.nextInt(30) : 1 + random.nextInt(12);
             byte[] key = new byte[length];
@@ -72,7 +72,7 @@ class KeyIndexTest {
     }
 
     @Test
-    void oneKeyWithoutTheCommonPrefixAmongLongOnes() {
+    void key_without_the_common_prefix_splits_a_page_of_long_keys() {
         byte[] prefix = new byte[900];
         Arrays.fill(prefix, (byte) 'p');
         for (int i = 0; i < 200; i++) {
@@ -89,9 +89,9 @@ class KeyIndexTest {
     }
 
     @Test
-    void keysLongerThanAPageLieOutsideAndAreGivenBack() {
+    void long_keys_are_stored_on_the_heap_and_freed_by_compaction() {
         for (int i = 0; i < 300; i++) {
-            byte[] key = new byte[LeafPages.MAX_INLINE_KEY - 5 + random.nextInt(10_000)];
+            byte[] key = new byte[LeafPages.MAX_INLINE_KEY_BYTES - 5 + random.nextInt(10_000)];
             key[random.nextInt(key.length)] = (byte) random.nextInt();
             put(key);
         }
@@ -103,9 +103,9 @@ class KeyIndexTest {
     }
 
     @Test
-    void compactionMergesPagesAndNodesUntilTheTreeIsEmpty() {
+    void compaction_merges_pages_and_nodes_until_the_tree_is_empty() {
         putAll(60_000, i -> "%08d".formatted(i * 31L % 60_013));
-        assertThat(index.root().bottom).isFalse();
+        assertThat(index.root().hasLeafChildren).isFalse();
         List<byte[]> keys = new ArrayList<>(expected.keySet());
         Collections.shuffle(keys, random);
         while (!keys.isEmpty()) {
@@ -115,16 +115,16 @@ class KeyIndexTest {
             compactTo(revision + 1);
             check();
         }
-        assertThat(index.root().bottom).isTrue();
+        assertThat(index.root().hasLeafChildren).isTrue();
         assertThat(index.root().size).isEqualTo(1);
         long memory = index.pages().memoryBytes();
         putAll(60_000, i -> "%08d".formatted(i * 31L % 60_013));
         check();
-        assertThat(index.pages().memoryBytes()).as("pages are used again").isEqualTo(memory);
+        assertThat(index.pages().memoryBytes()).as("pages are reused").isEqualTo(memory);
     }
 
     @Test
-    void randomPutsAndDeletesWithCompactions() {
+    void random_puts_deletes_and_compactions_match_a_sorted_map() {
         List<byte[]> keys = new ArrayList<>();
         for (int i = 0; i < 5_000; i++) {
             keys.add(("/k/" + random.nextInt(100_000)).getBytes(UTF_8));
@@ -146,14 +146,14 @@ class KeyIndexTest {
     }
 
     @Test
-    void historyKeepsWhatIsVisibleAtTheCompactedRevisionAndATombstoneExactlyThere() {
+    void compaction_keeps_the_visible_put_and_a_tombstone_at_its_revision() {
         byte[] key = {1};
         index.put(key, ChangeWord.put(5, false), 50);
         index.put(key, ChangeWord.put(7, true), 70);
-        assertThat(index.previousPlace).isEqualTo(50);
+        assertThat(index.previousAddress).isEqualTo(50);
         assertThat(ChangeWord.isLeased(index.previousWord)).isFalse();
         index.delete(key, 9, 90);
-        assertThat(index.previousPlace).isEqualTo(70);
+        assertThat(index.previousAddress).isEqualTo(70);
         assertThat(ChangeWord.isLeased(index.previousWord)).isTrue();
 
         assertThat(index.find(key, 4)).isZero();
@@ -173,14 +173,14 @@ class KeyIndexTest {
     }
 
     @Test
-    void tombstoneBelowTheCompactedRevisionGoesThoughTheKeyCameBack() {
+    void old_tombstone_of_a_recreated_key_is_compacted() {
         byte[] key = {1};
         index.put(key, ChangeWord.put(5, false), 50);
         index.delete(key, 7, 70);
         index.put(key, ChangeWord.put(9, false), 90);
         assertThat(index.createRevision).isEqualTo(9);
         assertThat(index.version).isEqualTo(1);
-        assertThat(index.previousPlace).isZero();
+        assertThat(index.previousAddress).isZero();
         assertThat(compactTo(7)).containsExactly(50L);
         assertThat(compactTo(8)).containsExactly(70L);
         assertThat(index.history().size()).isZero();
@@ -188,19 +188,19 @@ class KeyIndexTest {
     }
 
     @Test
-    void lastChangeOfATransactionIsTheStateAtItsRevision() {
+    void last_change_of_a_transaction_is_the_state_at_its_revision() {
         byte[] key = {1};
         index.put(key, ChangeWord.put(5, false), 50);
         index.put(key, ChangeWord.put(6, false), 60);
         index.delete(key, 6, 61);
-        assertThat(index.previousPlace).isEqualTo(60);
+        assertThat(index.previousAddress).isEqualTo(60);
         assertThat(index.find(key, 5)).isEqualTo(50);
         assertThat(index.find(key, 6)).isZero();
         assertThat(index.count()).isZero();
     }
 
     @Test
-    void versionThatDoesNotFitFourBytesIsMarked() {
+    void version_saturates_at_four_bytes() {
         byte[] key = {1};
         index.restore(key, ChangeWord.put(5, false), 50, 2, 0xffff_fffdL);
         index.put(key, ChangeWord.put(6, false), 60);
@@ -213,7 +213,7 @@ class KeyIndexTest {
     }
 
     @Test
-    void the_length_of_a_record_is_not_known_if_its_version_is_not() {
+    void record_length_is_unknown_if_the_version_is_saturated() {
         byte[] key = {1};
         index.restore(key, ChangeWord.withLength(ChangeWord.put(5, true), 300), 50, 2, 0xffff_ffffL);
         int page = index.root().pages[0];
@@ -224,7 +224,7 @@ class KeyIndexTest {
     }
 
     @Test
-    void historyOfOneKeyGrowsAndShrinks() {
+    void history_of_one_key_grows_and_shrinks() {
         byte[] key = {1};
         for (int i = 1; i <= 10_000; i++) {
             index.put(key, ChangeWord.put(i, false), i);
@@ -249,15 +249,15 @@ class KeyIndexTest {
         revision++;
         index.put(key, ChangeWord.put(revision, false), revision);
         Long before = expected.put(key, revision);
-        if (index.previousPlace != (before == null ? 0 : before)) {
-            throw new AssertionError("the place before was " + before);
+        if (index.previousAddress != (before == null ? 0 : before)) {
+            throw new AssertionError("expected previous address " + before);
         }
     }
 
     private void delete(byte[] key) {
         revision++;
         index.delete(key, revision, revision);
-        assertThat(index.previousPlace).isEqualTo(expected.remove(key));
+        assertThat(index.previousAddress).isEqualTo(expected.remove(key));
     }
 
     private List<Long> compactTo(long target) {
@@ -300,7 +300,7 @@ class KeyIndexTest {
         assertThat(index.count(from, to)).isEqualTo(inRange.size());
         int i = 0;
         for (Map.Entry<byte[], Long> entry : inRange.entrySet()) {
-            if (!Arrays.equals(scan.key(i), entry.getKey()) || scan.place(i) != entry.getValue()) {
+            if (!Arrays.equals(scan.key(i), entry.getKey()) || scan.address(i) != entry.getValue()) {
                 throw new AssertionError("entry " + i + " differs");
             }
             i++;
@@ -308,19 +308,19 @@ class KeyIndexTest {
     }
 
     @Test
-    void the_length_of_a_record_is_known_unless_it_is_too_long() {
+    void record_length_is_stored_unless_it_is_too_large() {
         byte[] key = "a".getBytes(UTF_8);
         index.put(key, ChangeWord.put(5, true), 50);
         index.setLength((1 << 14) - 1);
         int page = index.root().pages[0];
-        assertThat(index.visibleLength(page, 0, 5)).isEqualTo((1 << 14) - 1);
+        assertThat(index.lengthAt(page, 0, 5)).isEqualTo((1 << 14) - 1);
         assertThat(ChangeWord.revision(index.pages().word(page, 0))).isEqualTo(5);
         assertThat(ChangeWord.isLeased(index.pages().word(page, 0))).isTrue();
 
         index.put(key, ChangeWord.put(7, false), 70);
         index.setLength(1 << 14);
-        assertThat(index.visibleLength(page, 0, 7)).as("too long").isZero();
-        assertThat(index.visibleLength(page, 0, 5)).as("older").isEqualTo((1 << 14) - 1);
+        assertThat(index.lengthAt(page, 0, 7)).as("too long").isZero();
+        assertThat(index.lengthAt(page, 0, 5)).as("older").isEqualTo((1 << 14) - 1);
         assertThat(index.previousWord).isEqualTo(ChangeWord.withLength(ChangeWord.put(5, true), (1 << 14) - 1));
     }
 }

@@ -6,7 +6,7 @@ package dev.nightjar.core.mvcc;
 
 import java.io.ByteArrayOutputStream;
 
-/** The wire form of a KeyValue, written independently of the store: value last. */
+/** An independent encoder of the stored KeyValue format, in which the value comes last. */
 final class KeyValues {
 
     private KeyValues() {}

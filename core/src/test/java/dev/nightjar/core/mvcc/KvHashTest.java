@@ -4,16 +4,16 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.ALL;
-import static dev.nightjar.core.mvcc.StoreSteps.NEVER;
-import static dev.nightjar.core.mvcc.StoreSteps.ONE;
-import static dev.nightjar.core.mvcc.StoreSteps.bytes;
-import static dev.nightjar.core.mvcc.StoreSteps.commit;
-import static dev.nightjar.core.mvcc.StoreSteps.compactAll;
-import static dev.nightjar.core.mvcc.StoreSteps.delete;
-import static dev.nightjar.core.mvcc.StoreSteps.log;
-import static dev.nightjar.core.mvcc.StoreSteps.put;
-import static dev.nightjar.core.mvcc.StoreSteps.putMany;
+import static dev.nightjar.core.mvcc.StoreTestUtil.ALL;
+import static dev.nightjar.core.mvcc.StoreTestUtil.NEVER;
+import static dev.nightjar.core.mvcc.StoreTestUtil.ONE;
+import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
+import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
+import static dev.nightjar.core.mvcc.StoreTestUtil.compactAll;
+import static dev.nightjar.core.mvcc.StoreTestUtil.delete;
+import static dev.nightjar.core.mvcc.StoreTestUtil.log;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
+import static dev.nightjar.core.mvcc.StoreTestUtil.putMany;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -46,9 +46,9 @@ class KvHashTest {
         assertThat(compactAll(store)).isEqualTo(revision);
     }
 
-    /** The numbers were read from an etcd 3.7.3 that was given this history. */
+    /** The expected values come from etcd 3.7.3 with the same history. */
     @Test
-    void numbersAreThoseOfEtcd() throws IOException {
+    void hashes_match_etcd() throws IOException {
         MemoryRecordStore records = new MemoryRecordStore();
         try (MvccStore store = MvccStore.open(records)) {
             put(store, "a1", "v");
@@ -82,7 +82,7 @@ class KvHashTest {
     }
 
     @Test
-    void hashesOfTheTenNewestCompactionsAreKept() throws IOException {
+    void hashes_of_the_ten_newest_compactions_are_kept() throws IOException {
         try (MvccStore store = MvccStore.open(new MemoryRecordStore())) {
             for (int i = 0; i < 20; i++) {
                 put(store, "k" + i % 3, "v" + i);
@@ -98,7 +98,7 @@ class KvHashTest {
     }
 
     @Test
-    void compactionThatCameBeforeTheOneBeforeWasDoneGoesWithoutHash() throws IOException {
+    void compaction_requested_before_the_previous_one_finished_has_no_hash() throws IOException {
         try (MvccStore store = MvccStore.open(new MemoryRecordStore())) {
             putMany(store, 3, "1");
             putMany(store, 3, "2");
@@ -113,8 +113,8 @@ class KvHashTest {
     }
 
     @Test
-    void manyCompactionsAtOnceLeaveBoundedNotes() throws IOException {
-        int count = 3 * CompactionHashes.WAITING;
+    void pending_compactions_are_bounded() throws IOException {
+        int count = 3 * CompactionHashes.MAX_PENDING;
         try (MvccStore store = MvccStore.open(new MemoryRecordStore())) {
             for (int i = 0; i < count + 1; i++) {
                 put(store, "k", "v" + i);
@@ -124,7 +124,7 @@ class KvHashTest {
             }
             commit(store);
             assertThat(compactAll(store)).isEqualTo(1 + count);
-            // The first ones were dropped, so none follows on what was done.
+            // The oldest pending compactions were dropped, so none directly follows the finished revision.
             assertThatThrownBy(() -> store.hash(2, NEVER)).isInstanceOf(RevisionCompactedException.class);
             compact(store, 2 + count);
             assertThat(store.hash(2 + count, NEVER).compactedRevision()).isEqualTo(1 + count);
@@ -132,24 +132,24 @@ class KvHashTest {
     }
 
     @Test
-    void storeThatIsTooLargeToBeReadForEachCompactionKeepsNoHash() throws IOException {
+    void oversized_store_is_not_hashed_on_compaction() throws IOException {
         MemoryRecordStore records = new MemoryRecordStore();
         try (MvccStore store = MvccStore.open(records)) {
             put(store, "a", "1");
-            for (long most : List.of(records.sizeBytes(), records.sizeBytes() - 1)) {
-                CompactionHashes hashes = new CompactionHashes(store.state(), records, most);
+            for (long maxBytes : List.of(records.sizeBytes(), records.sizeBytes() - 1)) {
+                CompactionHashes hashes = new CompactionHashes(store.state(), records, maxBytes);
                 hashes.asked(-1, -1);
                 boolean more = true;
                 while (more) {
                     more = hashes.step(-1, Long.MAX_VALUE);
                 }
-                assertThat(hashes.find(-1) != null).isEqualTo(most == records.sizeBytes());
+                assertThat(hashes.find(-1) != null).isEqualTo(maxBytes == records.sizeBytes());
             }
         }
     }
 
     @Test
-    void hashIsGivenUpWhenNobodyWantsIt() throws IOException {
+    void canceled_hash_releases_its_pin() throws IOException {
         try (MvccStore store = MvccStore.open(new MemoryRecordStore())) {
             for (int i = 0; i < 3; i++) {
                 put(store, "k" + i, "x".repeat((int) HashWalk.STEP_BYTES));
@@ -160,30 +160,30 @@ class KvHashTest {
     }
 
     @Test
-    void compactionPassesARunningHash() throws IOException {
+    void compaction_does_not_disturb_a_running_hash() throws IOException {
         HostileFileSystem files = new HostileFileSystem();
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             for (int i = 0; i < 40; i++) {
                 put(store, "k" + i % 4, "x".repeat((int) HashWalk.STEP_BYTES / 10));
             }
             KvHash before = store.hash(30, NEVER);
-            AtomicLong looks = new AtomicLong();
-            KvHash passed = store.hash(30, () -> {
-                if (looks.getAndIncrement() == 0) {
+            AtomicLong polls = new AtomicLong();
+            KvHash concurrent = store.hash(30, () -> {
+                if (polls.getAndIncrement() == 0) {
                     store.compact(40);
                     commit(store);
                     assertThat(compactAll(store)).isEqualTo(30);
-                    pack(store);
+                    merge(store);
                 }
                 return false;
             });
-            assertThat(looks.get()).isPositive();
-            assertThat(passed).isEqualTo(before);
+            assertThat(polls.get()).isPositive();
+            assertThat(concurrent).isEqualTo(before);
             assertThat(compactAll(store)).isEqualTo(40);
         }
     }
 
-    private static void pack(MvccStore store) {
+    private static void merge(MvccStore store) {
         try {
             boolean more = true;
             while (more) {
@@ -195,7 +195,7 @@ class KvHashTest {
     }
 
     @Test
-    void randomHistoriesHashAsEtcdDoes() throws IOException {
+    void random_histories_hash_as_etcd_does() throws IOException {
         long seed = Long.getLong("nightjar.seed", new Random().nextLong());
         Random random = new Random(seed);
         for (int round = 0; round < 30; round++) {
@@ -203,7 +203,7 @@ class KvHashTest {
         }
     }
 
-    /** One history, told to a store and to what it has to be equal to. */
+    /** Applies one random history to a store and to the models. */
     private static final class RandomHistory {
         private final Random random;
         private final String replay;
@@ -288,7 +288,7 @@ class KvHashTest {
             }
             check(store);
             if (random.nextBoolean()) {
-                pack(store);
+                merge(store);
             }
         }
 

@@ -4,12 +4,12 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.NEVER;
-import static dev.nightjar.core.mvcc.StoreSteps.all;
-import static dev.nightjar.core.mvcc.StoreSteps.bytes;
-import static dev.nightjar.core.mvcc.StoreSteps.compactAndPack;
-import static dev.nightjar.core.mvcc.StoreSteps.putMany;
-import static dev.nightjar.core.mvcc.StoreSteps.text;
+import static dev.nightjar.core.mvcc.StoreTestUtil.NEVER;
+import static dev.nightjar.core.mvcc.StoreTestUtil.all;
+import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
+import static dev.nightjar.core.mvcc.StoreTestUtil.compactAndMerge;
+import static dev.nightjar.core.mvcc.StoreTestUtil.putMany;
+import static dev.nightjar.core.mvcc.StoreTestUtil.text;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -76,7 +76,7 @@ class MappingLifetimeTest {
         assertThat(filesInUse()).isEmpty();
     }
 
-    /** Writes all keys in one revision, with values that name it. */
+    /** Writes all keys in one revision, with values derived from that revision. */
     private static void write(MvccStore target) {
         putMany(target, KEYS, value(target.currentRevision() + 1));
     }
@@ -89,7 +89,7 @@ class MappingLifetimeTest {
         write(store);
         write(store);
         store.cut();
-        compactAndPack(store);
+        compactAndMerge(store);
     }
 
     private Path checkpointOf(MvccStore source) throws IOException {
@@ -124,13 +124,13 @@ class MappingLifetimeTest {
     }
 
     @Test
-    void a_cursor_keeps_merged_files_until_it_is_closed_and_reports_it() throws IOException {
+    void open_cursor_retains_merged_files_and_reports_it() throws IOException {
         write(store);
         write(store);
         store.cut();
         try (RangeCursor cursor = store.cursor(all(), ResponseBudget.UNLIMITED)) {
             assertThat(cursor.holdsCompaction()).isFalse();
-            compactAndPack(store); // up to the cursor's revision, not past it
+            compactAndMerge(store); // up to the cursor's revision, not past it
 
             assertThat(cursor.holdsCompaction()).isTrue();
             assertThat(deletedFilesInUse()).isNotEmpty();
@@ -141,7 +141,7 @@ class MappingLifetimeTest {
     }
 
     @Test
-    void a_reader_does_not_keep_files_that_were_written_after_it_began() throws IOException {
+    void reader_does_not_retain_files_written_after_it_started() throws IOException {
         write(store);
         try (RangeCursor cursor = store.cursor(all(), ResponseBudget.UNLIMITED)) {
             overwriteAndMerge();
@@ -173,7 +173,7 @@ class MappingLifetimeTest {
     }
 
     @Test
-    void kept_history_can_be_closed_under_its_readers() throws IOException {
+    void retained_history_can_be_closed_while_it_is_read() throws IOException {
         write(store);
         ChangeSource.Kept kept = store.changes().kept();
         overwriteAndMerge();
@@ -193,7 +193,7 @@ class MappingLifetimeTest {
     }
 
     @Test
-    void the_last_reader_leaves_the_unmapping_to_the_background() throws IOException {
+    void last_reader_defers_unmapping_to_the_background_executor() throws IOException {
         Queue<Runnable> background = new ArrayDeque<>();
         store.close();
         store = open(directory, background::add);
@@ -250,7 +250,7 @@ class MappingLifetimeTest {
             for (int i = 0; i < 6; i++) {
                 write(leader);
             }
-            compactAndPack(leader);
+            compactAndMerge(leader);
             store.install(checkpointOf(leader));
             store.publish();
         }
@@ -298,10 +298,10 @@ class MappingLifetimeTest {
             write(leader);
             List<Future<?>> readers = new ArrayList<>();
             for (int i = 0; i < 3; i++) {
-                Random own = new Random(random.nextLong());
+                Random readerRandom = new Random(random.nextLong());
                 readers.add(threads.submit(() -> {
                     while (!stop.get()) {
-                        read(own);
+                        read(readerRandom);
                     }
                 }));
             }
@@ -331,7 +331,7 @@ class MappingLifetimeTest {
         if (random.nextBoolean()) {
             for (MvccStore each : List.of(leader, store)) {
                 each.cut();
-                compactAndPack(each);
+                compactAndMerge(each);
             }
         }
     }
@@ -339,7 +339,7 @@ class MappingLifetimeTest {
     private void read(Random random) {
         switch (random.nextInt(6)) {
             case 0 -> {
-                KvView kv = StoreSteps.get(store, "%06d".formatted(random.nextInt(KEYS)));
+                KvView kv = StoreTestUtil.get(store, "%06d".formatted(random.nextInt(KEYS)));
                 assertThat(text(kv.value())).isEqualTo(value(kv.modRevision()));
             }
             case 1 -> {
@@ -351,8 +351,8 @@ class MappingLifetimeTest {
             case 3 -> {
                 try (PinnedHistory history = PinnedHistory.of(store)) {
                     PinnedHistory.Walk walk = history.walk();
-                    for (List<EtcdRecord> some = walk.next(); some != null; some = walk.next()) {
-                        some.forEach(change -> change.writeValue(new byte[change.valueLength()], 0));
+                    for (List<EtcdRecord> batch = walk.next(); batch != null; batch = walk.next()) {
+                        batch.forEach(change -> change.writeValue(new byte[change.valueLength()], 0));
                     }
                 }
             }
@@ -402,7 +402,7 @@ class MappingLifetimeTest {
         assertThat(copied.toString().split(value(cursor.revision()), -1)).hasSize(KEYS + 1);
     }
 
-    /** The files below the directory that this process has mapped or open, as Linux names them. */
+    /** Returns the files under the directory that this process has mapped or open, as listed in {@code /proc}. */
     private List<String> filesInUse() throws IOException {
         assumeTrue(Files.exists(Path.of("/proc/self/maps")), "needs Linux");
         List<String> all = new ArrayList<>(Files.readAllLines(Path.of("/proc/self/maps")));

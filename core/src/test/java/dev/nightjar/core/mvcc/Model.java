@@ -13,7 +13,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** What the store has to do, written down as plainly as possible: for every key all its changes, for ever. */
+/** A naive model of the store that keeps every change of every key. */
 final class Model {
 
     /** One key at one revision; {@code version} 0 is a tombstone. */
@@ -82,8 +82,8 @@ final class Model {
                 : keys.subMap(key, true, end, false).keySet();
     }
 
-    /** The keys of an answer. */
-    List<Entry> answer(RangeQuery query, long at) {
+    /** Returns the filtered and sorted result of a query, ignoring its limit. */
+    List<Entry> query(RangeQuery query, long at) {
         List<Entry> found = range(query.key(), query.end(), at);
         RangeQuery.RevisionFilter filter = query.filter();
         found.removeIf(entry -> (filter.minModRevision() != 0 && entry.mod < filter.minModRevision())

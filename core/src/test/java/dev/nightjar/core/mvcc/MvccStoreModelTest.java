@@ -27,7 +27,7 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** Random histories on the store and on {@link Model}; every answer has to be the same. */
+/** Applies random histories to the store and to {@link Model} and compares all results. */
 class MvccStoreModelTest {
 
     private static final byte[] ALL = {0};
@@ -37,33 +37,33 @@ class MvccStoreModelTest {
     private final Model model = new Model();
     private final List<byte[]> keys = new ArrayList<>();
     private long appliedIndex;
-    private boolean images;
-    private int imagesWritten;
-    private boolean imaging;
+    private boolean snapshots;
+    private int snapshotsWritten;
+    private boolean snapshotting;
 
     @Test
-    void storeInMemoryAnswersLikeTheModel() throws Exception {
+    void in_memory_store_matches_the_model() throws Exception {
         MemoryRecordStore records = new MemoryRecordStore();
         run(() -> records, 400);
     }
 
     @Test
-    void storeInSegmentsAnswersLikeTheModel() throws Exception {
+    void segment_store_matches_the_model() throws Exception {
         HostileFileSystem files = new HostileFileSystem();
         files.writeShort(new Random(seed));
         run(() -> SegmentLog.open(new SegmentLog.Options(files, Path.of("/store"), 4096, 7, Runnable::run)), 400);
     }
 
     @Test
-    void storeThatStartsFromImagesAnswersLikeTheModel() throws Exception {
+    void store_restarted_from_index_snapshots_matches_the_model() throws Exception {
         HostileFileSystem files = new HostileFileSystem();
-        images = true;
+        snapshots = true;
         run(() -> SegmentLog.open(new SegmentLog.Options(files, Path.of("/store"), 4096, 7, Runnable::run)), 600);
-        assertThat(imagesWritten).isGreaterThan(5);
+        assertThat(snapshotsWritten).isGreaterThan(5);
     }
 
     @Test
-    void manyKeysAnswerLikeTheModel() throws Exception {
+    void store_with_many_keys_matches_the_model() throws Exception {
         MemoryRecordStore records = new MemoryRecordStore();
         for (int i = 0; i < 4000; i++) {
             keys.add(("/registry/pods/ns-" + random.nextInt(20) + "/" + i).getBytes(UTF_8));
@@ -73,7 +73,7 @@ class MvccStoreModelTest {
 
     private void run(Callable<RecordStore> records, int rounds) throws Exception {
         if (keys.isEmpty()) {
-            addHostileKeys();
+            addEdgeCaseKeys();
         }
         MvccStore store = MvccStore.open(records.call());
         try {
@@ -89,14 +89,14 @@ class MvccStoreModelTest {
                 for (int i = random.nextInt(3); i > 0; i--) {
                     store.compaction().packStep(false);
                 }
-                if (images) {
-                    imageSteps(store);
+                if (snapshots) {
+                    snapshotSteps(store);
                 }
                 if (random.nextInt(25) == 0) {
                     long inUse = store.sizeInUseBytes();
                     boolean settled = store.compaction().forgottenRevision() == store.compactedRevision();
                     store.close();
-                    imaging = false;
+                    snapshotting = false;
                     store = MvccStore.open(records.call());
                     assertThat(store.appliedIndex()).isEqualTo(appliedIndex);
                     if (settled) {
@@ -112,17 +112,17 @@ class MvccStoreModelTest {
         }
     }
 
-    private void imageSteps(MvccStore store) throws IOException {
-        if (imaging || random.nextInt(10) == 0) {
+    private void snapshotSteps(MvccStore store) throws IOException {
+        if (snapshotting || random.nextInt(10) == 0) {
             for (int i = random.nextInt(3); i > 0; i--) {
-                boolean before = imaging;
-                imaging = store.compaction().imageStep();
-                imagesWritten += before && !imaging ? 1 : 0;
+                boolean before = snapshotting;
+                snapshotting = store.compaction().imageStep();
+                snapshotsWritten += before && !snapshotting ? 1 : 0;
             }
         }
     }
 
-    private void addHostileKeys() {
+    private void addEdgeCaseKeys() {
         for (int i = 0; i < 40; i++) {
             keys.add(("k" + i).getBytes(UTF_8));
             byte[] binary = new byte[1 + random.nextInt(6)];
@@ -150,7 +150,7 @@ class MvccStoreModelTest {
         };
     }
 
-    // ---- writing
+    // ---- writes
 
     private void batch(MvccStore store) {
         int commands = random.nextInt(5);
@@ -220,10 +220,10 @@ class MvccStoreModelTest {
         assertThat(deleted.count()).isEqualTo(expected.size());
         List<KvView> previous = new ArrayList<>();
         int i = 0;
-        for (DeleteResult.DeletedKey gone : deleted) {
-            assertThat(gone.key()).isEqualTo(expected.get(i).key());
-            assertThat(gone.lease()).isEqualTo(expected.get(i).lease());
-            previous.add(gone.previous());
+        for (DeleteResult.DeletedKey deletedKey : deleted) {
+            assertThat(deletedKey.key()).isEqualTo(expected.get(i).key());
+            assertThat(deletedKey.lease()).isEqualTo(expected.get(i).lease());
+            previous.add(deletedKey.previous());
             i++;
         }
         assertEntries(previous, expected);
@@ -241,7 +241,7 @@ class MvccStoreModelTest {
         assertThat(store.compactedRevision()).isEqualTo(to);
     }
 
-    // ---- checking
+    // ---- assertions
 
     private void check(MvccStore store) {
         for (int i = 0; i < 8; i++) {
@@ -277,7 +277,7 @@ class MvccStoreModelTest {
         assertThat(result.revision()).isEqualTo(revision);
         assertThat(result.count())
                 .isEqualTo(model.range(query.key(), query.end(), revision).size());
-        List<Model.Entry> expected = query.countOnly() ? List.of() : model.answer(query, revision);
+        List<Model.Entry> expected = query.countOnly() ? List.of() : model.query(query, revision);
         boolean more = limit > 0 && expected.size() > limit;
         assertThat(result.more()).isEqualTo(more);
         assertEntries(result.kvs(), more ? expected.subList(0, (int) limit) : expected);
@@ -379,7 +379,7 @@ class MvccStoreModelTest {
     }
 
     @Test
-    void openOfNothingIsAFreshStore() throws IOException {
+    void empty_store_starts_at_revision_one() throws IOException {
         try (MvccStore store = MvccStore.open(new MemoryRecordStore())) {
             assertThat(store.publishedRevision()).isEqualTo(1);
             assertThat(store.compactedRevision()).isEqualTo(-1);

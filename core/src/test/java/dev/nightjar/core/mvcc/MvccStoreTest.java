@@ -4,19 +4,19 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.ONE;
-import static dev.nightjar.core.mvcc.StoreSteps.all;
-import static dev.nightjar.core.mvcc.StoreSteps.bytes;
-import static dev.nightjar.core.mvcc.StoreSteps.commit;
-import static dev.nightjar.core.mvcc.StoreSteps.delete;
-import static dev.nightjar.core.mvcc.StoreSteps.get;
-import static dev.nightjar.core.mvcc.StoreSteps.log;
-import static dev.nightjar.core.mvcc.StoreSteps.options;
-import static dev.nightjar.core.mvcc.StoreSteps.put;
-import static dev.nightjar.core.mvcc.StoreSteps.range;
-import static dev.nightjar.core.mvcc.StoreSteps.rows;
-import static dev.nightjar.core.mvcc.StoreSteps.scan;
-import static dev.nightjar.core.mvcc.StoreSteps.text;
+import static dev.nightjar.core.mvcc.StoreTestUtil.ONE;
+import static dev.nightjar.core.mvcc.StoreTestUtil.all;
+import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
+import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
+import static dev.nightjar.core.mvcc.StoreTestUtil.delete;
+import static dev.nightjar.core.mvcc.StoreTestUtil.get;
+import static dev.nightjar.core.mvcc.StoreTestUtil.log;
+import static dev.nightjar.core.mvcc.StoreTestUtil.options;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
+import static dev.nightjar.core.mvcc.StoreTestUtil.range;
+import static dev.nightjar.core.mvcc.StoreTestUtil.rows;
+import static dev.nightjar.core.mvcc.StoreTestUtil.scan;
+import static dev.nightjar.core.mvcc.StoreTestUtil.text;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -42,7 +42,7 @@ class MvccStoreTest {
     private final MemoryRecordStore records = new MemoryRecordStore();
 
     @Test
-    void firstChangeOfAFreshStoreIsRevisionTwo() throws IOException {
+    void first_change_of_a_fresh_store_is_revision_two() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             assertThat(store.currentRevision()).isEqualTo(1);
             put(store, "a", "1");
@@ -51,7 +51,7 @@ class MvccStoreTest {
     }
 
     @Test
-    void transactionThatChangesNothingMakesNoRevision() throws IOException {
+    void transaction_without_changes_does_not_advance_the_revision() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             WriteTxn txn = store.begin();
             assertThat(txn.delete(bytes("missing"), ONE).count()).isZero();
@@ -64,7 +64,7 @@ class MvccStoreTest {
     }
 
     @Test
-    void bytesOfTheFrameUnderWayCountUntilItIsCommitted() throws IOException {
+    void uncommitted_bytes_track_the_pending_frame() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             assertThat(store.uncommittedBytes()).isZero();
             WriteTxn txn = store.begin();
@@ -77,7 +77,7 @@ class MvccStoreTest {
     }
 
     @Test
-    void keyThatComesBackStartsAnew() throws IOException {
+    void recreated_key_resets_its_version_and_create_revision() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             put(store, "a", "1");
             put(store, "a", "2");
@@ -93,27 +93,27 @@ class MvccStoreTest {
     }
 
     @Test
-    void changesOfAKeyAreFoundByKeyUpToANumber() throws IOException {
+    void key_scan_finds_changes_up_to_its_limit() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
-            byte[] behind = KeyBytes.successor(bytes("a"));
+            byte[] end = KeyBytes.successor(bytes("a"));
             for (int i = 0; i < KeyChanges.MOST_CHANGES; i++) {
                 put(store, "a", "");
             }
             List<Change> seen = new ArrayList<>();
             long last = store.publishedRevision();
-            assertThat(store.changes().scanKeys(bytes("a"), behind, 2, last, seen::add))
+            assertThat(store.changes().scanKeys(bytes("a"), end, 2, last, seen::add))
                     .isEqualTo(last + 1);
             assertThat(seen).hasSize(KeyChanges.MOST_CHANGES);
-            assertThat(store.changes().scanKeys(bytes("a"), behind, 2, last, change -> change.revision() < 10))
+            assertThat(store.changes().scanKeys(bytes("a"), end, 2, last, change -> change.revision() < 10))
                     .isEqualTo(10);
             put(store, "a", "");
-            assertThat(store.changes().scanKeys(bytes("a"), behind, 2, last + 1, seen::add))
+            assertThat(store.changes().scanKeys(bytes("a"), end, 2, last + 1, seen::add))
                     .isEqualTo(ChangeSource.MANY);
         }
     }
 
     @Test
-    void putAndDeleteOfOneKeyInOneTransactionAreTwoChangesAtOneRevision() throws IOException {
+    void put_and_delete_of_one_key_in_one_transaction_are_two_changes_at_one_revision() throws IOException {
         for (boolean existed : new boolean[] {false, true}) {
             try (MvccStore store = MvccStore.open(new MemoryRecordStore())) {
                 if (existed) {
@@ -140,7 +140,7 @@ class MvccStoreTest {
     }
 
     @Test
-    void severalTransactionsOfABatchAreSeveralRevisionsAndOneFrame() throws IOException {
+    void several_transactions_of_a_batch_are_several_revisions_and_one_frame() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             for (String key : List.of("a", "b", "a")) {
                 WriteTxn txn = store.begin();
@@ -162,7 +162,7 @@ class MvccStoreTest {
     }
 
     @Test
-    void misuseOfTheOrderOfCallsIsRefused() throws IOException {
+    void calls_out_of_order_are_rejected() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             WriteTxn txn = store.begin();
             assertThatThrownBy(store::begin).isInstanceOf(IllegalStateException.class);
@@ -179,7 +179,7 @@ class MvccStoreTest {
     }
 
     @Test
-    void rowsAreLatestWinsAndComeBackAfterReopening() throws IOException {
+    void rows_keep_their_latest_body_across_a_restart() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             long empty = store.sizeInUseBytes();
             store.putRow(1, bytes("x"), bytes("1"));
@@ -210,7 +210,7 @@ class MvccStoreTest {
     }
 
     @Test
-    void appliedIndexOfCommandsWithoutEffectIsRecordedLate() throws IOException {
+    void applied_index_of_an_empty_batch_is_persisted_lazily() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             put(store, "a", "1");
             long size = store.sizeBytes();
@@ -227,7 +227,7 @@ class MvccStoreTest {
     }
 
     @Test
-    void versionThatTheIndexCannotHoldGoesOnCounting() throws IOException {
+    void version_keeps_counting_after_the_index_saturates() throws IOException {
         Frame frame = records.begin();
         RecordFields fields = new RecordFields();
         fields.revision = 2;
@@ -245,7 +245,7 @@ class MvccStoreTest {
     }
 
     @Test
-    void checkpointOpensEqual() throws IOException {
+    void checkpoint_restores_the_same_state() throws IOException {
         HostileFileSystem files = new HostileFileSystem();
         Path copy = Path.of("/copy");
         files.createDirectories(copy);
@@ -277,7 +277,7 @@ class MvccStoreTest {
     }
 
     @Test
-    void failedWriteStopsTheStoreAndReopeningFindsTheStateBefore() throws IOException {
+    void failed_write_stops_the_store_and_restart_recovers_the_previous_state() throws IOException {
         HostileFileSystem files = new HostileFileSystem();
         MvccStore store = MvccStore.open(log(files, "/store"));
         put(store, "a", "1");
@@ -301,7 +301,7 @@ class MvccStoreTest {
     }
 
     @Test
-    void powerLossLeavesAConsistentStoreAtAnEarlierAppliedIndex() throws IOException {
+    void power_loss_leaves_a_consistent_store_at_an_earlier_applied_index() throws IOException {
         long seed = Long.getLong("nightjar.seed", System.nanoTime());
         Random random = new Random(seed);
         for (int run = 0; run < 20; run++) {
@@ -323,7 +323,7 @@ class MvccStoreTest {
     }
 
     @Test
-    void closeForgetsWhatWasNotCommitted() throws IOException {
+    void close_discards_uncommitted_writes() throws IOException {
         MvccStore store = MvccStore.open(records);
         put(store, "a", "1");
         WriteTxn txn = store.begin();
@@ -337,7 +337,7 @@ class MvccStoreTest {
     }
 
     @Test
-    void readsAfterCloseAreRefused() throws IOException {
+    void reads_after_close_are_rejected() throws IOException {
         MvccStore store = MvccStore.open(log(new HostileFileSystem(), "/store"));
         put(store, "a", "1");
         KvView kept = get(store, "a");
@@ -347,9 +347,9 @@ class MvccStoreTest {
     }
 
     @Test
-    void ofAVeryLargeBatchOnlyTheChangesAfterTheLargestRevisionAreListed() throws IOException {
+    void commit_replaces_an_oversized_revision_with_a_gap_marker() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
-            int keys = (int) (WriteBatch.LISTED_BYTES / Change.OVERHEAD_BYTES);
+            int keys = (int) (WriteBatch.MAX_LISTED_BYTES / Change.OVERHEAD_BYTES);
             WriteTxn large = store.begin();
             for (int i = 0; i < keys; i++) {
                 large.put(bytes("%06d".formatted(i)), ByteBuffer.wrap(bytes("v")), 0);

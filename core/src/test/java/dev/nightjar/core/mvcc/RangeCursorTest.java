@@ -4,13 +4,13 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.all;
-import static dev.nightjar.core.mvcc.StoreSteps.bytes;
-import static dev.nightjar.core.mvcc.StoreSteps.commit;
-import static dev.nightjar.core.mvcc.StoreSteps.compactAll;
-import static dev.nightjar.core.mvcc.StoreSteps.log;
-import static dev.nightjar.core.mvcc.StoreSteps.put;
-import static dev.nightjar.core.mvcc.StoreSteps.putMany;
+import static dev.nightjar.core.mvcc.StoreTestUtil.all;
+import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
+import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
+import static dev.nightjar.core.mvcc.StoreTestUtil.compactAll;
+import static dev.nightjar.core.mvcc.StoreTestUtil.log;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
+import static dev.nightjar.core.mvcc.StoreTestUtil.putMany;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -33,10 +33,10 @@ import java.util.Objects;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** Long reads in pieces; segments have 4096 bytes here, so that thousands of keys lie in many files. */
+/** Chunked reads. Segments are 4096 bytes in these tests, so large ranges span many files. */
 class RangeCursorTest {
 
-    /** More than are kept. */
+    /** More keys than a cursor buffers. */
     private static final int KEYS = RangeCursor.KEPT_PLACES + 900;
 
     private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
@@ -45,7 +45,7 @@ class RangeCursorTest {
     private final ResponseBudget budget = new ResponseBudget(Long.MAX_VALUE);
 
     @Test
-    void aCursorGivesWhatIsThereInTheOrderAndUpToTheLimitThatIsAskedFor() throws IOException {
+    void cursor_applies_filter_sort_and_limit() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             fill(store);
             for (int i = 0; i < 300; i++) {
@@ -63,20 +63,20 @@ class RangeCursorTest {
     private void assertSame(MvccStore store, RangeQuery query) throws IOException {
         RangeResult found =
                 store.range(RangeQuery.range(query.key(), query.end()).atRevision(query.revision()));
-        List<KvView> wanted = wanted(query, found.kvs());
-        boolean more = query.limit() > 0 && wanted.size() > query.limit();
-        List<KvView> expected = more ? wanted.subList(0, (int) query.limit()) : wanted;
+        List<KvView> filterAndSort = filterAndSort(query, found.kvs());
+        boolean more = query.limit() > 0 && filterAndSort.size() > query.limit();
+        List<KvView> expected = more ? filterAndSort.subList(0, (int) query.limit()) : filterAndSort;
         try (RangeCursor cursor = store.cursor(query, budget)) {
             assertThat(cursor.revision()).isEqualTo(found.revision());
             assertThat(cursor.count()).isEqualTo(found.kvs().size());
             assertThat(cursor.more()).isEqualTo(more);
             assertThat(cursor.keys()).isEqualTo(expected.size());
-            assertThat(copied(cursor, () -> {})).isEqualTo(keyValues(expected, query.keysOnly()));
+            assertThat(drain(cursor, () -> {})).isEqualTo(keyValues(expected, query.keysOnly()));
         }
     }
 
-    /** Those of the keys found that pass the filter, in the order asked for. */
-    private static List<KvView> wanted(RangeQuery query, List<KvView> found) {
+    /** Filters and sorts key-values as the query specifies. */
+    private static List<KvView> filterAndSort(RangeQuery query, List<KvView> found) {
         if (query.countOnly()) {
             return List.of();
         }
@@ -100,7 +100,7 @@ class RangeCursorTest {
             for (int j = 0; j < 100; j++) {
                 byte[] key = bytes("%06d".formatted(random.nextInt(KEYS)));
                 if (random.nextInt(5) == 0) {
-                    txn.delete(key, StoreSteps.ONE);
+                    txn.delete(key, StoreTestUtil.ONE);
                 } else {
                     byte[] value = new byte[random.nextInt(30)];
                     random.nextBytes(value);
@@ -152,22 +152,22 @@ class RangeCursorTest {
         return values[random.nextInt(values.length)];
     }
 
-    /** Everything that a cursor gives, in pieces of any size, with something done between them. */
-    private List<KeyValue> copied(RangeCursor cursor, Runnable between) throws IOException {
+    /** Drains a cursor in chunks of random size, running an action after each chunk. */
+    private List<KeyValue> drain(RangeCursor cursor, Runnable afterChunk) throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         while (!cursor.isDone()) {
-            ByteBuffer piece = ByteBuffer.allocateDirect(RangeCursor.MAX_HEAD_BYTES + random.nextInt(20_000));
-            cursor.copy(piece);
-            assertThat(piece.position()).isPositive();
-            byte[] got = new byte[piece.position()];
-            piece.get(0, got);
+            ByteBuffer chunk = ByteBuffer.allocateDirect(RangeCursor.MAX_HEAD_BYTES + random.nextInt(20_000));
+            cursor.copy(chunk);
+            assertThat(chunk.position()).isPositive();
+            byte[] got = new byte[chunk.position()];
+            chunk.get(0, got);
             bytes.write(got);
-            between.run();
+            afterChunk.run();
         }
         assertThat(bytes.size()).isEqualTo(cursor.bytes());
-        ByteBuffer behind = ByteBuffer.allocateDirect(100);
-        cursor.copy(behind); // as when the end of the answer needs another piece
-        assertThat(behind.position()).isZero();
+        ByteBuffer extra = ByteBuffer.allocateDirect(100);
+        cursor.copy(extra); // happens when the rest of the response needs another chunk
+        assertThat(extra.position()).isZero();
         return RangeResponse.parseFrom(bytes.toByteArray()).getKvsList();
     }
 
@@ -182,12 +182,12 @@ class RangeCursorTest {
     }
 
     @Test
-    void compactionAndPackingThatPassChangeNothing() throws IOException {
+    void concurrent_compaction_and_merges_do_not_change_the_result() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             fill(store);
             List<KeyValue> expected = keyValues(store.range(all()).kvs(), false);
             try (RangeCursor cursor = store.cursor(all(), budget)) {
-                assertThat(copied(cursor, () -> overwriteAndCompact(store))).isEqualTo(expected);
+                assertThat(drain(cursor, () -> overwriteAndCompact(store))).isEqualTo(expected);
                 assertThat(cursor.holdsCompaction()).isTrue();
             }
             assertThat(compactAll(store)).isEqualTo(store.compactedRevision());
@@ -202,7 +202,7 @@ class RangeCursorTest {
             if (random.nextBoolean()) {
                 txn.put(key, ByteBuffer.wrap(bytes("later")), 0);
             } else {
-                txn.delete(key, StoreSteps.ONE);
+                txn.delete(key, StoreTestUtil.ONE);
             }
         }
         txn.put(bytes("k"), ByteBuffer.wrap(bytes("later")), 0);
@@ -218,7 +218,7 @@ class RangeCursorTest {
     }
 
     @Test
-    void aReadOfFewKeysAndASortedOneHoldNothingBackButRoomAndSurviveTheEndOfTheirFiles() throws IOException {
+    void buffered_cursor_pins_no_revision_and_survives_segment_deletion() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             fill(store);
             RangeQuery few = all().withLimit(RangeCursor.KEPT_PLACES);
@@ -226,8 +226,10 @@ class RangeCursorTest {
             for (RangeQuery query : List.of(few, byValue)) {
                 List<KeyValue> expected = keyValues(store.range(query).kvs(), false);
                 try (RangeCursor cursor = store.cursor(query, budget)) {
-                    assertThat(copied(cursor, () -> overwriteAndCompact(store))).isEqualTo(expected);
-                    assertThat(cursor.holdsCompaction()).as("room on the disk").isTrue();
+                    assertThat(drain(cursor, () -> overwriteAndCompact(store))).isEqualTo(expected);
+                    assertThat(cursor.holdsCompaction())
+                            .as("holds deleted files")
+                            .isTrue();
                     assertThat(store.compaction().forgottenRevision()).isEqualTo(store.compactedRevision());
                 }
             }
@@ -235,39 +237,40 @@ class RangeCursorTest {
     }
 
     @Test
-    void aShortCursorIsGivenOnlyWhereFewKeysHaveToBeLookedAtAndTheirNumberIsKnown() throws IOException {
+    void small_cursor_requires_a_known_small_number_of_keys() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 1000, "value");
-            long then = store.currentRevision();
+            long oldRevision = store.currentRevision();
             put(store, "000001", "new");
             commit(store);
             RangeQuery sorted = all().withSort(SortTarget.VALUE, SortOrder.DESCEND);
             RangeQuery filtered = all().withFilter(new RevisionFilter(1, 0, 0, 0));
             for (RangeQuery all : List.of(all(), sorted, filtered)) {
-                assertShort(store, all, 1000, 1000);
+                assertSmallCursor(store, all, 1000, 1000);
                 assertThat(store.shortCursor(all, 999, budget)).isNull();
             }
-            // With a limit the walk ends there, unless it takes all keys to know which come first.
-            assertShort(store, all().withLimit(5), 5, 5);
-            assertShort(store, all().withCountOnly(), 5, 0);
+            // A limit ends the scan early, unless the query is sorted or filtered.
+            assertSmallCursor(store, all().withLimit(5), 5, 5);
+            assertSmallCursor(store, all().withCountOnly(), 5, 0);
             assertThat(store.shortCursor(sorted.withLimit(5), 999, budget)).isNull();
             assertThat(store.shortCursor(filtered.withLimit(5), 999, budget)).isNull();
-            assertThat(store.shortCursor(all().atRevision(then), 1000, budget)).isNull();
+            assertThat(store.shortCursor(all().atRevision(oldRevision), 1000, budget))
+                    .isNull();
         }
         assertThat(budget.usedBytes()).isZero();
     }
 
-    private void assertShort(MvccStore store, RangeQuery query, long mostKeys, long keys) throws IOException {
-        try (RangeCursor cursor = Objects.requireNonNull(store.shortCursor(query, mostKeys, budget))) {
+    private void assertSmallCursor(MvccStore store, RangeQuery query, long maxKeys, long keys) throws IOException {
+        try (RangeCursor cursor = Objects.requireNonNull(store.shortCursor(query, maxKeys, budget))) {
             assertThat(cursor.count()).isEqualTo(1000);
             assertThat(cursor.keys()).isEqualTo(keys);
-            assertThat(copied(cursor, () -> {}))
+            assertThat(drain(cursor, () -> {}))
                     .isEqualTo(keyValues(store.range(query).kvs(), false));
         }
     }
 
     @Test
-    void whatASortTakesIsEstimatedByItsLimitHoweverLargeThatIs() throws IOException {
+    void sort_memory_estimate_handles_any_limit() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 1000, "value");
             ReadEstimate estimate = new ReadEstimate(store);
@@ -282,14 +285,14 @@ class RangeCursorTest {
     }
 
     @Test
-    void aSortThatFindsNoMemoryFailsAndGivesBackWhatItHas() throws IOException {
+    void sort_that_exceeds_its_budget_fails_and_releases_its_memory() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, KEYS, "value");
             RangeQuery byVersion = all().withSort(SortTarget.VERSION, SortOrder.ASCEND);
             ResponseBudget small = new ResponseBudget(100_000);
             assertThatThrownBy(() -> store.cursor(byVersion, small)).isInstanceOf(ReadTooLargeException.class);
             assertThat(small.usedBytes()).isZero();
-            // A limited one needs little, however many keys there are.
+            // A limited sort needs little memory, regardless of the number of keys.
             try (RangeCursor cursor = store.cursor(byVersion.withLimit(100), small)) {
                 assertThat(cursor.keys()).isEqualTo(100);
                 assertThat(cursor.more()).isTrue();
@@ -299,12 +302,12 @@ class RangeCursorTest {
     }
 
     @Test
-    void aLongReadLetsCompactionPassWithItsNextPiece() throws IOException {
+    void cursor_unblocks_compaction_at_its_next_chunk() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, KEYS, "value");
             List<KeyValue> expected = keyValues(store.range(all()).kvs(), false);
             try (RangeCursor cursor = store.cursor(all(), budget)) {
-                assertThat(copied(cursor, () -> {
+                assertThat(drain(cursor, () -> {
                             if (store.compactedRevision() <= 0) {
                                 overwriteAndCompact(store);
                                 assertThat(store.compaction().forgottenRevision())
@@ -313,7 +316,7 @@ class RangeCursorTest {
                         }))
                         .isEqualTo(expected);
                 assertThat(budget.usedBytes())
-                        .as("for the places that were left")
+                        .as("charged for the remaining addresses")
                         .isPositive();
                 assertThat(compactAll(store)).isEqualTo(store.compactedRevision());
             }
@@ -322,7 +325,7 @@ class RangeCursorTest {
     }
 
     @Test
-    void theEndOfAReadInTheMiddleLetsCompactionPassIfThereWasNoMemoryForIt() throws IOException {
+    void cursor_without_budget_blocks_compaction_until_closed() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, KEYS, "value");
             RangeCursor cursor = store.cursor(all(), new ResponseBudget(0));
@@ -342,30 +345,30 @@ class RangeCursorTest {
     }
 
     @Test
-    void piecesEndWithTheKeyThatBringsThemToTheirSize() throws IOException {
+    void chunk_ends_with_the_key_that_reaches_the_target_size() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 1000, "0123456789");
-            try (RangeCursor piece = store.piece(all().withLimit(100), 200, true)) {
-                assertThat(piece.bytes()).isBetween(200L, 240L);
-                assertThat(piece.more()).isTrue();
-                assertThat(piece.count()).isEqualTo(1000);
-                List<KeyValue> kvs = copied(piece, () -> {});
-                assertThat(piece.lastKey()).isEqualTo(kvs.getLast().getKey().toByteArray());
+            try (RangeCursor chunk = store.piece(all().withLimit(100), 200, true)) {
+                assertThat(chunk.bytes()).isBetween(200L, 240L);
+                assertThat(chunk.more()).isTrue();
+                assertThat(chunk.count()).isEqualTo(1000);
+                List<KeyValue> kvs = drain(chunk, () -> {});
+                assertThat(chunk.lastKey()).isEqualTo(kvs.getLast().getKey().toByteArray());
             }
-            try (RangeCursor piece = store.piece(all().withLimit(1000), 1 << 20, false)) {
-                assertThat(piece.keys()).isEqualTo(1000);
-                assertThat(piece.more()).isFalse();
+            try (RangeCursor chunk = store.piece(all().withLimit(1000), 1 << 20, false)) {
+                assertThat(chunk.keys()).isEqualTo(1000);
+                assertThat(chunk.more()).isFalse();
             }
-            try (RangeCursor piece = store.piece(all().withLimit(999), 1 << 20, false)) {
-                assertThat(piece.keys()).isEqualTo(999);
-                assertThat(piece.more()).isTrue();
+            try (RangeCursor chunk = store.piece(all().withLimit(999), 1 << 20, false)) {
+                assertThat(chunk.keys()).isEqualTo(999);
+                assertThat(chunk.more()).isTrue();
             }
             assertThatThrownBy(() -> store.piece(all(), 1, true)).isInstanceOf(IllegalArgumentException.class);
         }
     }
 
     @Test
-    void aPieceIsNeverEmptyAndCountsOnlyWhatItSends() throws IOException {
+    void chunk_has_at_least_one_key_and_is_sized_by_the_bytes_sent() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             for (int i = 0; i < 4; i++) {
                 put(store, "k" + i, "v".repeat(i == 0 ? 10 : 900));
@@ -377,7 +380,7 @@ class RangeCursorTest {
                 assertThat(some.keys()).isEqualTo(3);
             }
             RangeQuery keysOnly = new RangeQuery(
-                    StoreSteps.ALL, StoreSteps.ALL, 0, 10, true, false, RevisionFilter.NONE, all().sort());
+                    StoreTestUtil.ALL, StoreTestUtil.ALL, 0, 10, true, false, RevisionFilter.NONE, all().sort());
             try (RangeCursor keys = store.piece(keysOnly, 1000, true)) {
                 assertThat(keys.keys()).isEqualTo(4);
             }
@@ -389,14 +392,14 @@ class RangeCursorTest {
     }
 
     @Test
-    void countsStayRightWhileMoreKeysAreUnpublishedThanAreRemembered() throws IOException {
+    void counts_stay_exact_when_unpublished_keys_overflow() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             int keys = UnpublishedCounts.MAX_KEYS + 10;
             putMany(store, keys, "v");
             WriteTxn txn = store.begin();
             txn.delete(bytes("000000"), bytes("000005"));
             assertThat(store.range(all().withCountOnly()).count()).isEqualTo(keys);
-            txn.delete(StoreSteps.ALL, StoreSteps.ALL);
+            txn.delete(StoreTestUtil.ALL, StoreTestUtil.ALL);
             txn.end();
             assertThat(store.range(all().withCountOnly()).count()).isEqualTo(keys);
             assertThat(store.range(all().withLimit(3)).count()).isEqualTo(keys);

@@ -4,12 +4,12 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.ALL;
-import static dev.nightjar.core.mvcc.StoreSteps.all;
-import static dev.nightjar.core.mvcc.StoreSteps.bytes;
-import static dev.nightjar.core.mvcc.StoreSteps.commit;
-import static dev.nightjar.core.mvcc.StoreSteps.keys;
-import static dev.nightjar.core.mvcc.StoreSteps.put;
+import static dev.nightjar.core.mvcc.StoreTestUtil.ALL;
+import static dev.nightjar.core.mvcc.StoreTestUtil.all;
+import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
+import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
+import static dev.nightjar.core.mvcc.StoreTestUtil.keys;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.mvcc.RangeQuery.RevisionFilter;
@@ -26,7 +26,7 @@ class RangeTest {
     private final MemoryRecordStore records = new MemoryRecordStore();
 
     @Test
-    void rangeForms() throws IOException {
+    void range_end_selects_one_key_an_interval_or_all_later_keys() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             for (String key : List.of("a", "b", "b0", "c")) {
                 put(store, key, "v");
@@ -45,7 +45,7 @@ class RangeTest {
     }
 
     @Test
-    void countIgnoresLimitAndFilterAndMoreSaysWhetherTheLimitCut() throws IOException {
+    void count_ignores_limit_and_filter_and_more_reports_truncation() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             for (int i = 0; i < 10; i++) {
                 put(store, "k" + i, "v");
@@ -70,7 +70,7 @@ class RangeTest {
     }
 
     @Test
-    void sortOfTargetWithoutOrderIsAscendingAndComesBeforeTheCut() throws IOException {
+    void sort_defaults_to_ascending_and_precedes_the_limit() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             put(store, "a", "3");
             put(store, "b", "1");
@@ -89,7 +89,7 @@ class RangeTest {
     }
 
     @Test
-    void longRangeIsReadInChunksAtOneRevision() throws IOException {
+    void long_range_is_read_in_chunks_at_one_revision() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             int count = 3 * KeyScan.CHUNK_ENTRIES + 5;
             WriteTxn txn = store.begin();
@@ -112,20 +112,20 @@ class RangeTest {
     }
 
     @Test
-    void countAtAnOlderRevisionIsExactWhetherFromTheChangesSinceOrFromTheIndex() throws IOException {
+    void count_at_an_older_revision_is_exact_from_both_log_and_index() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
-            StoreSteps.putMany(store, 1000, "v");
+            StoreTestUtil.putMany(store, 1000, "v");
             long before = store.publishedRevision();
             put(store, "000500x", "new");
             put(store, "000501", "again");
-            StoreSteps.delete(store, "000502");
+            StoreTestUtil.delete(store, "000502");
             put(store, "000502", "back");
-            StoreSteps.delete(store, "000503");
+            StoreTestUtil.delete(store, "000503");
             WriteTxn txn = store.begin();
             txn.put(bytes("000504x"), ByteBuffer.allocate(0), 0);
             txn.delete(bytes("000504x"), new byte[0]);
             txn.end();
-            StoreSteps.commit(store);
+            StoreTestUtil.commit(store);
             long after = store.publishedRevision();
             RangeQuery few = RangeQuery.range(bytes("0005"), bytes("0006")).withLimit(1);
             for (RangeQuery query : List.of(few, all().withLimit(1), all().withCountOnly(), few.withLimit(99))) {

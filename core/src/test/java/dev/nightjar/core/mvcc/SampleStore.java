@@ -4,10 +4,10 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.bytes;
-import static dev.nightjar.core.mvcc.StoreSteps.commit;
-import static dev.nightjar.core.mvcc.StoreSteps.delete;
-import static dev.nightjar.core.mvcc.StoreSteps.put;
+import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
+import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
+import static dev.nightjar.core.mvcc.StoreTestUtil.delete;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.nightjar.common.fs.FileHandle;
@@ -22,14 +22,14 @@ import java.util.Base64;
 import java.util.Objects;
 import java.util.zip.GZIPInputStream;
 
-/** A small store with every kind of record and file, in {@code /store}, and a checkpoint of it. */
+/** A small store in {@code /store} with every kind of record and file, and a checkpoint of it. */
 enum SampleStore {
     CURRENT {
         @Override
         HostileFileSystem create() throws IOException {
             HostileFileSystem files = new HostileFileSystem();
             files.createDirectories(CHECKPOINT);
-            try (MvccStore store = MvccStore.open(StoreSteps.log(files, "/store"))) {
+            try (MvccStore store = MvccStore.open(StoreTestUtil.log(files, "/store"))) {
                 write(store, CHECKPOINT);
             }
             return files;
@@ -59,9 +59,9 @@ enum SampleStore {
 
     static void write(MvccStore store, Path checkpoint) throws IOException {
         put(store, "oldest", "survives a merge");
-        StoreSteps.overwrite(store, 30);
-        StoreSteps.compactAndPack(store);
-        StoreSteps.putMany(store, 20, "batch");
+        StoreTestUtil.overwrite(store, 30);
+        StoreTestUtil.compactAndMerge(store);
+        StoreTestUtil.putMany(store, 20, "batch");
         put(store, "large", "0123456789".repeat(900));
         put(store, "large", "9876543210".repeat(500));
         WriteTxn txn = store.begin();

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.options;
+import static dev.nightjar.core.mvcc.StoreTestUtil.options;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.storage.HostileFileSystem;
@@ -20,19 +20,19 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 /**
- * Random commands, upkeep and checkpoints on a disk that fails in every way it can, at any operation: whatever happens,
- * the store comes back as it was after some command, none that was durable is missing, and it answers like the model.
+ * Runs random writes, maintenance and checkpoints on a disk that can fail at any operation. The store must recover to
+ * the state after some batch, lose no durable batch, and match the model.
  */
 class StoreFaultTest {
 
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 200);
-    private static final int LIVES = 5;
+    private static final int RESTARTS = 5;
     private static final int STEPS = 60;
 
     private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
     private final Map<Fault, Integer> seen = new HashMap<>();
-    private int images;
-    private int packs;
+    private int snapshots;
+    private int merges;
 
     private enum Fault {
         CLEAN_CLOSE,
@@ -46,7 +46,7 @@ class StoreFaultTest {
     }
 
     @Test
-    void storeSurvivesEveryFaultAtAnyStep() throws IOException {
+    void store_survives_every_fault_at_any_step() throws IOException {
         for (int round = 0; round < ROUNDS; round++) {
             long roundSeed = seed + round;
             try {
@@ -56,20 +56,20 @@ class StoreFaultTest {
             }
         }
         assertThat(seen).containsOnlyKeys(Fault.values());
-        assertThat(images).isGreaterThan(ROUNDS / 2);
-        assertThat(packs).isGreaterThan(ROUNDS / 2);
+        assertThat(snapshots).isGreaterThan(ROUNDS / 2);
+        assertThat(merges).isGreaterThan(ROUNDS / 2);
     }
 
-    /** One disk and its store through several lives. */
+    /** One disk, on which the store is restarted several times. */
     private final class Round {
         private final Random random;
         private final Batches batches;
         private HostileFileSystem disk = new HostileFileSystem();
         private Batches.State state = new Batches.State();
         private long durable;
-        private boolean imaging;
+        private boolean snapshotting;
         private int checkpoints;
-        /** Checkpoints, and how many batches there were. */
+        /** The completed checkpoints and the number of batches in each. */
         private final Map<Path, Integer> complete = new TreeMap<>();
 
         Round(Random random) {
@@ -81,19 +81,19 @@ class StoreFaultTest {
             if (random.nextBoolean()) {
                 disk.writeShort(new Random(random.nextLong()));
             }
-            for (int life = 0; life < LIVES; life++) {
+            for (int restart = 0; restart < RESTARTS; restart++) {
                 MvccStore store = MvccStore.open(SegmentLog.open(options(disk, "/store")));
-                store.state().rows().limits(500, 100);
-                imaging = false;
+                store.state().rows().setRewriteThresholds(500, 100);
+                snapshotting = false;
                 check(store);
-                live(store);
+                runUntilFault(store);
             }
             try (MvccStore store = MvccStore.open(SegmentLog.open(options(disk, "/store")))) {
                 check(store);
             }
         }
 
-        private void live(MvccStore store) throws IOException {
+        private void runUntilFault(MvccStore store) throws IOException {
             List<Fault> faults = List.of(Fault.values());
             Fault fault = faults.get(random.nextInt(faults.size()));
             seen.merge(fault, 1, Integer::sum);
@@ -102,7 +102,7 @@ class StoreFaultTest {
             try {
                 for (int i = 0; i < steps; i++) {
                     if (i == faultAt) {
-                        begin(fault);
+                        inject(fault);
                     }
                     step(store);
                 }
@@ -117,7 +117,7 @@ class StoreFaultTest {
             end(fault, store);
         }
 
-        private void begin(Fault fault) {
+        private void inject(Fault fault) {
             switch (fault) {
                 case FULL_DISK -> disk.setFreeBytes(random.nextInt(6000));
                 case FAILING_SYNC -> disk.failSyncs(1);
@@ -155,8 +155,8 @@ class StoreFaultTest {
                     batches.apply(store, batches.size());
                 }
                 case 3 -> store.compaction().forgetStep(Long.MAX_VALUE);
-                case 4 -> pack(store);
-                case 5 -> image(store);
+                case 4 -> merge(store);
+                case 5 -> snapshot(store);
                 case 6 -> {
                     if (random.nextInt(3) == 0) {
                         sync(store);
@@ -178,22 +178,22 @@ class StoreFaultTest {
             }
         }
 
-        /** A step of upkeep may fail for want of room and be tried again. */
-        private void pack(MvccStore store) {
+        /** A maintenance step may fail with an I/O error and be retried. */
+        private void merge(MvccStore store) {
             try {
-                packs += store.compaction().packStep(false) ? 1 : 0;
+                merges += store.compaction().packStep(false) ? 1 : 0;
             } catch (IOException e) {
                 assertThat(e).hasMessageMatching(".*(No space left on device|Input/output error).*");
             }
         }
 
-        private void image(MvccStore store) {
+        private void snapshot(MvccStore store) {
             try {
-                boolean before = imaging;
-                imaging = store.compaction().imageStep();
-                images += before && !imaging ? 1 : 0;
+                boolean before = snapshotting;
+                snapshotting = store.compaction().imageStep();
+                snapshots += before && !snapshotting ? 1 : 0;
             } catch (IOException e) {
-                imaging = false;
+                snapshotting = false;
                 assertThat(e).hasMessageMatching(".*(No space left on device|Input/output error).*");
             }
         }
@@ -210,12 +210,12 @@ class StoreFaultTest {
             }
         }
 
-        // ---- checking
+        // ---- assertions
 
         private void check(MvccStore store) throws IOException {
             assertThat(store.appliedIndex()).isBetween(durable, (long) batches.size());
-            batches.cut((int) store.appliedIndex());
-            // What was lost does not come back: a checkpoint of it is of another store from now on.
+            batches.truncate((int) store.appliedIndex());
+            // Lost batches are not replayed, so checkpoints that contain them belong to a diverged history.
             complete.values().removeIf(size -> size > batches.size());
             state = batches.state(batches.size());
             new ExpectedStore(batches, batches.size(), random).check(store);

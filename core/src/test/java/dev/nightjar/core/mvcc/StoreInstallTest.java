@@ -4,8 +4,8 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.all;
-import static dev.nightjar.core.mvcc.StoreSteps.options;
+import static dev.nightjar.core.mvcc.StoreTestUtil.all;
+import static dev.nightjar.core.mvcc.StoreTestUtil.options;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -19,23 +19,23 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * A store that writes, and one that is behind and gets its snapshots, on a disk that may fail at any operation:
- * whatever happens, the second is as it was or as the snapshot, and who has begun to read ends with what there was.
+ * Installs a leader's snapshots on a follower whose disk can fail at any operation. The follower must end up in either
+ * its old state or the snapshot's, and reads in progress must complete on the old state.
  */
 @Tag("full")
 class StoreInstallTest {
 
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 60);
     private static final int SNAPSHOTS = 5;
-    private static final int MOST_BATCHES = 30;
+    private static final int MAX_BATCHES = 30;
 
     private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
     private int installed;
-    private int leftBefore;
-    private int leftBehind;
+    private int recoveredOld;
+    private int recoveredNew;
 
     @Test
-    void a_store_is_replaced_as_a_whole_or_not_at_all() throws IOException {
+    void install_is_atomic() throws IOException {
         for (int round = 0; round < ROUNDS; round++) {
             long roundSeed = seed + round;
             try {
@@ -45,11 +45,11 @@ class StoreInstallTest {
             }
         }
         assertThat(installed).isGreaterThan(ROUNDS);
-        assertThat(leftBefore).as("crashes that left the old state").isGreaterThan(ROUNDS / 10);
-        assertThat(leftBehind).as("crashes that left the new state").isGreaterThan(ROUNDS / 10);
+        assertThat(recoveredOld).as("crashes that left the old state").isGreaterThan(ROUNDS / 10);
+        assertThat(recoveredNew).as("crashes that left the new state").isGreaterThan(ROUNDS / 10);
     }
 
-    /** One disk with both stores. */
+    /** One disk that holds both stores. */
     private final class Round {
         private final Random random;
         private final Batches batches;
@@ -74,7 +74,7 @@ class StoreInstallTest {
                     install(follower, snapshot);
                 }
                 if (last != null) {
-                    assertRefused(follower, last);
+                    assertRejected(follower, last);
                 }
                 last = snapshot;
             }
@@ -88,7 +88,7 @@ class StoreInstallTest {
 
         private MvccStore open(String directory) throws IOException {
             MvccStore store = MvccStore.open(SegmentLog.open(options(disk, directory)));
-            store.state().rows().limits(500, 100);
+            store.state().rows().setRewriteThresholds(500, 100);
             return store;
         }
 
@@ -97,13 +97,13 @@ class StoreInstallTest {
             new ExpectedStore(batches, applied, random).check(store);
         }
 
-        /** The first store goes on, and leaves a snapshot of where it has come to. */
+        /** Writes more batches to the leader and takes a snapshot. */
         private Path lead(Path snapshot) throws IOException {
             try (MvccStore leader = open("/leader")) {
-                for (int i = random.nextInt(MOST_BATCHES); i >= 0; i--) {
+                for (int i = random.nextInt(MAX_BATCHES); i >= 0; i--) {
                     batches.next(written);
                     batches.apply(leader, batches.size());
-                    upkeep(leader);
+                    runMaintenance(leader);
                 }
                 disk.createDirectories(snapshot);
                 leader.cut();
@@ -112,18 +112,18 @@ class StoreInstallTest {
             return snapshot;
         }
 
-        /** The second one is given some of what the first has. */
+        /** Applies some of the leader's batches to the follower. */
         private void follow(MvccStore follower) throws IOException {
             int applied = (int) follower.appliedIndex();
             int end = applied + random.nextInt(batches.size() - applied + 1);
             while (applied < end) {
                 batches.apply(follower, ++applied);
-                upkeep(follower);
+                runMaintenance(follower);
             }
             check(follower, applied);
         }
 
-        private void upkeep(MvccStore store) throws IOException {
+        private void runMaintenance(MvccStore store) throws IOException {
             switch (random.nextInt(6)) {
                 case 0 -> store.compaction().forgetStep(Long.MAX_VALUE);
                 case 1, 2 -> store.compaction().packStep(false);
@@ -139,20 +139,20 @@ class StoreInstallTest {
             try (ReadView view = follower.view(at)) {
                 follower.install(snapshot);
                 assertThat(follower.publishedRevision()).isEqualTo(before.model().revision);
-                before.checkAnswer(follower.range(all().atRevision(at)), at);
+                before.checkResult(follower.range(all().atRevision(at)), at);
                 follower.publish();
                 installed++;
                 check(follower, batches.size());
                 for (int i = 0; i < 20; i++) {
-                    upkeep(follower);
+                    runMaintenance(follower);
                 }
-                before.checkAnswer(view.range(all().atRevision(at)), at);
+                before.checkResult(view.range(all().atRevision(at)), at);
                 assertThat(view.holdsCompaction()).isTrue();
             }
             check(follower, batches.size());
         }
 
-        private void assertRefused(MvccStore follower, Path older) throws IOException {
+        private void assertRejected(MvccStore follower, Path older) throws IOException {
             int applied = (int) follower.appliedIndex();
             assertThatThrownBy(() -> follower.install(older))
                     .isInstanceOf(IOException.class)
@@ -160,10 +160,10 @@ class StoreInstallTest {
             check(follower, applied);
         }
 
-        /** The disk fails while a snapshot is taken over, or the machine does; what is left is opened again. */
+        /** Injects a disk failure or power loss into an install, then reopens the follower. */
         private MvccStore crash(MvccStore follower, Path snapshot) throws IOException {
             long before = follower.appliedIndex();
-            boolean whole = false;
+            boolean completed = false;
             if (random.nextInt(4) == 0) {
                 disk.failSyncs(1);
             } else {
@@ -171,22 +171,22 @@ class StoreInstallTest {
             }
             try {
                 follower.install(snapshot);
-                whole = true;
+                completed = true;
             } catch (IOException | StoreFailedException e) {
                 assertThat(e).hasMessageContaining("Input/output error");
             }
             disk = random.nextBoolean() ? disk.copy() : disk.crash(random);
-            MvccStore left = open("/follower");
-            int applied = (int) left.appliedIndex();
+            MvccStore recovered = open("/follower");
+            int applied = (int) recovered.appliedIndex();
             if (applied == batches.size()) {
-                leftBehind++;
+                recoveredNew++;
             } else {
-                assertThat(whole).isFalse();
+                assertThat(completed).isFalse();
                 assertThat(applied).isLessThanOrEqualTo((int) before);
-                leftBefore++;
+                recoveredOld++;
             }
-            check(left, applied);
-            return left;
+            check(recovered, applied);
+            return recovered;
         }
     }
 }

@@ -14,14 +14,14 @@ import dev.nightjar.core.storage.RecordStore;
 import java.io.IOException;
 
 /**
- * Writes the history of another store into a fresh one: changes that have their revisions already, in that order. One
- * thread; the store can be opened when this is closed.
+ * Writes the history of another store into an empty one, preserving revisions. Changes must be supplied in revision
+ * order. The store can be opened once the writer is closed. Not thread-safe.
  *
- * <p>Its index leads from a change to the record that it replaced, as in a store that has seen them all.
+ * <p>The writer maintains an index of its own in order to link each change to the record it replaced.
  */
 public final class HistoryWriter implements AutoCloseable {
 
-    /** As frames have it that a server writes in a hurry. */
+    /** Target frame size; similar to that of a server under heavy write load. */
     private static final int FRAME_BYTES = 1 << 20;
 
     private final RecordStore records;
@@ -30,7 +30,7 @@ public final class HistoryWriter implements AutoCloseable {
     private Frame frame;
     private FrameInfo last;
 
-    /** @param records of a store without a frame; closed with this */
+    /** Creates a writer that takes ownership of an empty record store. */
     public HistoryWriter(RecordStore records) {
         this.records = records;
         this.last = records.last();
@@ -40,14 +40,13 @@ public final class HistoryWriter implements AutoCloseable {
         }
     }
 
-    /** The newest revision written. */
+    /** Returns the newest revision written. */
     public long revision() {
         return last.revision();
     }
 
-    /** Writes a put. */
     public void put(long revision, int sub, KeyValue change) {
-        begin(revision, sub);
+        beginChange(revision, sub);
         byte[] key = change.getKey().toByteArray();
         fields.createRevision = change.getCreateRevision();
         fields.version = change.getVersion();
@@ -56,24 +55,23 @@ public final class HistoryWriter implements AutoCloseable {
         int length = Frame.putLength(fields, key, change.getValue().size());
         index.restore(
                 key, ChangeWord.withLength(word, length), frame.nextPlace(), fields.createRevision, fields.version);
-        replaced();
+        linkPrevious();
         if (fields.previousRevision == 0 && fields.createRevision < revision) {
-            // What it replaced has been compacted, but there was something: the change did not create the key.
+            // The key existed before, but its previous record has been compacted.
             fields.previousRevision = fields.createRevision;
         }
         frame.put(fields, key, change.getValue().asReadOnlyByteBuffer());
     }
 
-    /** Writes a delete. */
     public void delete(long revision, int sub, byte[] key) {
-        begin(revision, sub);
+        beginChange(revision, sub);
         index.delete(key, revision, frame.nextPlace());
-        replaced();
+        linkPrevious();
         frame.tombstone(fields, key);
     }
 
-    /** A revision lies in one frame, however large it is. */
-    private void begin(long revision, int sub) {
+    /** Starts a change. A revision never spans frames, however large it is. */
+    private void beginChange(long revision, int sub) {
         if (revision < last.revision()) {
             throw new IllegalArgumentException("revision " + revision + " behind " + last.revision());
         }
@@ -86,12 +84,12 @@ public final class HistoryWriter implements AutoCloseable {
         fields.sub = sub;
     }
 
-    private void replaced() {
+    private void linkPrevious() {
         fields.previousRevision = ChangeWord.revision(index.previousWord);
-        fields.previousPlace = index.previousPlace;
+        fields.previousPlace = index.previousAddress;
     }
 
-    /** Writes what is left, and up to which revision the history is complete and compacted. */
+    /** Flushes the remaining changes and records the store's final revision and compacted revision. */
     public void end(long revision, long compactedRevision) {
         records.append(frame, last);
         last = new FrameInfo(0, 0, revision, compactedRevision);
@@ -99,7 +97,6 @@ public final class HistoryWriter implements AutoCloseable {
         records.append(frame, last);
     }
 
-    /** Closes the store's files. */
     @Override
     public void close() throws IOException {
         index.close();

@@ -17,15 +17,15 @@ import java.util.List;
 public final class IndexComparison {
 
     /** A wrong image is wrong in many places; these are enough to see in which. */
-    public static final int MOST_DIFFERENCES = 10;
+    public static final int MAX_DIFFERENCES = 10;
 
-    private final OfflineIndex image;
+    private final OfflineIndex snapshot;
     private final OfflineIndex log;
     private final List<String> differences = new ArrayList<>();
     private long entries;
 
-    private IndexComparison(OfflineIndex image, OfflineIndex log) {
-        this.image = image;
+    private IndexComparison(OfflineIndex snapshot, OfflineIndex log) {
+        this.snapshot = snapshot;
         this.log = log;
     }
 
@@ -37,58 +37,58 @@ public final class IndexComparison {
      */
     record Outcome(long entries, List<String> differences) {}
 
-    static Outcome compare(OfflineIndex image, OfflineIndex log) {
-        IndexComparison comparison = new IndexComparison(image, log);
+    static Outcome compare(OfflineIndex snapshot, OfflineIndex log) {
+        IndexComparison comparison = new IndexComparison(snapshot, log);
         comparison.keys();
         comparison.rows();
         return new Outcome(comparison.entries, List.copyOf(comparison.differences));
     }
 
     private void keys() {
-        IndexCursor left = new IndexCursor(image.index());
+        IndexCursor left = new IndexCursor(snapshot.index());
         IndexCursor right = new IndexCursor(log.index());
-        IndexCursor.Entry fromImage = left.next();
+        IndexCursor.Entry fromSnapshot = left.next();
         IndexCursor.Entry fromLog = right.next();
-        while ((fromImage != null || fromLog != null) && differences.size() < MOST_DIFFERENCES) {
+        while ((fromSnapshot != null || fromLog != null) && differences.size() < MAX_DIFFERENCES) {
             int order;
-            if (fromImage == null) {
+            if (fromSnapshot == null) {
                 order = 1;
             } else if (fromLog == null) {
                 order = -1;
             } else {
-                order = Arrays.compareUnsigned(fromImage.key(), fromLog.key());
+                order = Arrays.compareUnsigned(fromSnapshot.key(), fromLog.key());
             }
-            if (order < 0 && fromImage != null) {
-                differences.add("it has the key " + text(fromImage.key()) + ", which the log has not");
+            if (order < 0 && fromSnapshot != null) {
+                differences.add("it has the key " + text(fromSnapshot.key()) + ", which the log has not");
             } else if (order > 0 && fromLog != null) {
                 differences.add("it does not have the key " + text(fromLog.key()) + ", which the log has");
-            } else if (fromImage != null && fromLog != null && !fromImage.sameAs(fromLog)) {
+            } else if (fromSnapshot != null && fromLog != null && !fromSnapshot.sameAs(fromLog)) {
                 differences.add("it says other things of the key " + text(fromLog.key()) + " than the log: "
-                        + text(fromImage) + " instead of " + text(fromLog));
+                        + text(fromSnapshot) + " instead of " + text(fromLog));
             }
             if (order >= 0) {
                 entries++;
                 fromLog = right.next();
             }
             if (order <= 0) {
-                fromImage = left.next();
+                fromSnapshot = left.next();
             }
         }
-        if (differences.isEmpty() && image.index().count() != log.index().count()) {
-            differences.add("it counts " + image.index().count() + " keys, the log "
+        if (differences.isEmpty() && snapshot.index().count() != log.index().count()) {
+            differences.add("it counts " + snapshot.index().count() + " keys, the log "
                     + log.index().count());
         }
     }
 
     private void rows() {
-        List<Row> fromImage = allRows(image.rows());
+        List<Row> fromSnapshot = allRows(snapshot.rows());
         List<Row> fromLog = allRows(log.rows());
-        if (fromImage.size() != fromLog.size()) {
-            differences.add("it has " + fromImage.size() + " rows, the log " + fromLog.size());
+        if (fromSnapshot.size() != fromLog.size()) {
+            differences.add("it has " + fromSnapshot.size() + " rows, the log " + fromLog.size());
             return;
         }
-        for (int i = 0; i < fromLog.size() && differences.size() < MOST_DIFFERENCES; i++) {
-            Row left = fromImage.get(i);
+        for (int i = 0; i < fromLog.size() && differences.size() < MAX_DIFFERENCES; i++) {
+            Row left = fromSnapshot.get(i);
             Row right = fromLog.get(i);
             if (left.type() != right.type()
                     || !Arrays.equals(left.id(), right.id())
@@ -112,7 +112,7 @@ public final class IndexComparison {
                         ChangeWord.isLeased(entry.word()) ? " (leased)" : "",
                         Integer.toUnsignedString(entry.version()),
                         entry.createRevision(),
-                        entry.place(),
+                        entry.address(),
                         ChangeWord.length(entry.word()),
                         entry.history().length / 2);
     }

@@ -15,28 +15,23 @@ import dev.nightjar.core.storage.log.StoredLog;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Index and rows as a start would have them, of a log that no server has open. One thread.
- *
- * @param index what the keys are
- * @param rows the small state beside them
- */
+/** The index and rows of a store that no server has open, built as at startup. Not thread-safe. */
 record OfflineIndex(KeyIndex index, Rows rows) implements AutoCloseable {
 
     /**
-     * Builds them from an image and what follows it, or from all records.
+     * Loads the snapshot, if any, and replays the log.
      *
-     * @param image null to read all records; read to its end here, not closed
+     * @param snapshot consumed but not closed; null to replay the whole log
      */
-    static OfflineIndex load(StoredLog log, @Nullable ImageReader image) throws IOException {
+    static OfflineIndex load(StoredLog log, @Nullable ImageReader snapshot) throws IOException {
         Rows rows = new Rows();
-        KeyIndex index = image == null
+        KeyIndex index = snapshot == null
                 ? new KeyIndex()
-                : IndexImageReader.load(image, rows, MvccStore.NO_HELPER).index();
+                : IndexImageReader.load(snapshot, rows, MvccStore.NO_HELPER).index();
         OfflineIndex loaded = new OfflineIndex(index, rows);
         boolean complete = false;
         try {
-            log.replay(image, new StoreReplay(loaded.index, loaded.rows));
+            log.replay(snapshot, new StoreReplay(loaded.index, loaded.rows));
             loaded.forgetCompacted(log);
             complete = true;
             return loaded;
@@ -51,8 +46,8 @@ record OfflineIndex(KeyIndex index, Rows rows) implements AutoCloseable {
         IndexCompaction all = new IndexCompaction(index, log.last().compactedRevision());
         while (!all.isDone()) {
             all.step();
-            for (long place : all.dropped()) {
-                log.release(place);
+            for (long address : all.dropped()) {
+                log.release(address);
             }
         }
     }

@@ -17,20 +17,16 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
 
-/**
- * Checks the files of a store that no server has open, and reports what each holds and every damage. Changes nothing.
- * Stateless.
- */
+/** Checks the integrity of a store that no server has open. Reports on each file and modifies nothing. */
 public final class StoreCheck {
 
     private StoreCheck() {}
 
     /**
-     * Checks every frame of a store, and that its index image says the same as the frames. Needs memory for two
-     * indexes.
+     * Verifies every frame of a store and compares its index snapshot with the log. Needs memory for two indexes.
      *
      * @param root the store's directory
-     * @return the consensus log's entry at which the store ends; 0 if there is none, or none that can be told
+     * @return the store's applied index, or 0 if it is empty or the index cannot be determined
      * @throws IOException if a file cannot be read
      */
     public static long check(FileSystem files, Path root, Consumer<CheckResult> report) throws IOException {
@@ -38,15 +34,15 @@ public final class StoreCheck {
             if (log == null) {
                 return 0;
             }
-            report.accept(checkImage(log));
+            report.accept(checkSnapshot(log));
             return log.last().appliedIndex();
         }
     }
 
     /**
-     * Checks a checkpoint: every frame, and the checksums of its image.
+     * Verifies every frame of a checkpoint and the checksums of its index snapshot.
      *
-     * @return the consensus log's entry at which it ends; 0 if that cannot be told
+     * @return the checkpoint's applied index, or 0 if it cannot be determined
      * @throws IOException if a file cannot be read
      */
     public static long checkCheckpoint(FileSystem files, Path checkpoint, Consumer<CheckResult> report)
@@ -54,37 +50,37 @@ public final class StoreCheck {
         return LogCheck.checkCheckpoint(files, checkpoint, report);
     }
 
-    private static CheckResult checkImage(StoredLog log) throws IOException {
-        try (ImageReader image = log.image()) {
-            return image == null
+    private static CheckResult checkSnapshot(StoredLog log) throws IOException {
+        try (ImageReader snapshot = log.image()) {
+            return snapshot == null
                     ? new CheckResult("index", "no image yet: a start reads all records", List.of())
-                    : compare(log, image);
+                    : compare(log, snapshot);
         } catch (CorruptStoreException e) {
             return new CheckResult("index", "the image", List.of(Finding.of(e)));
         }
     }
 
-    private static CheckResult compare(StoredLog log, ImageReader image) throws IOException {
-        try (OfflineIndex fromImage = fromImage(log, image);
+    private static CheckResult compare(StoredLog log, ImageReader snapshot) throws IOException {
+        try (OfflineIndex fromSnapshot = fromSnapshot(log, snapshot);
                 OfflineIndex fromLog = OfflineIndex.load(log, null)) {
-            IndexComparison.Outcome outcome = IndexComparison.compare(fromImage, fromLog);
+            IndexComparison.Outcome outcome = IndexComparison.compare(fromSnapshot, fromLog);
             List<Finding> findings = outcome.differences().stream()
                     .map(difference -> Finding.of(new CorruptStoreException(log.imagePath(), 0, difference)))
                     .toList();
             return new CheckResult(
                     "index",
-                    "the image of revision " + image.revision() + " compared with the log, " + outcome.entries()
+                    "the image of revision " + snapshot.revision() + " compared with the log, " + outcome.entries()
                             + " entries",
                     findings);
         }
     }
 
-    private static OfflineIndex fromImage(StoredLog log, ImageReader image) throws IOException {
+    private static OfflineIndex fromSnapshot(StoredLog log, ImageReader snapshot) throws IOException {
         try {
-            return OfflineIndex.load(log, image);
+            return OfflineIndex.load(log, snapshot);
         } catch (IllegalStateException | BufferUnderflowException | IndexOutOfBoundsException e) {
-            // Its checksums are right, and it makes no sense all the same.
-            throw image.damaged("the image cannot be understood: " + e);
+            // The checksums match, but the content is invalid.
+            throw snapshot.damaged("the image cannot be understood: " + e);
         }
     }
 }

@@ -16,16 +16,17 @@ import java.util.Iterator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a store holds that no server has open.
+ * Statistics of a store that no server has open.
  *
- * @param keys that exist
+ * @param keys number of live keys
  * @param last revision, compacted revision, applied index and term
- * @param segments files of the log
- * @param bytes of all records and what surrounds them
- * @param bytesInUse of the records that a reader could reach
- * @param rows of small state beside the keys
- * @param imageRevision newest revision that the index image is sure to hold, -1 if there is no image that can be used
- * @param imageBytes size of the image, 0 if there is none
+ * @param segments number of segment files
+ * @param bytes total size of the log
+ * @param bytesInUse size of the records that are still readable
+ * @param rows number of metadata rows
+ * @param imageRevision newest revision that the index snapshot is guaranteed to contain, or -1 if there is no usable
+ *     snapshot
+ * @param imageBytes size of the index snapshot, or 0
  */
 public record StoreFigures(
         long keys,
@@ -38,11 +39,11 @@ public record StoreFigures(
         long imageBytes) {
 
     /**
-     * Reads them as a start would read the store. Changes nothing.
+     * Loads a store as startup would and returns its statistics. Modifies nothing.
      *
      * @param root the store's directory
-     * @throws CorruptStoreException if a start would refuse the store
-     * @throws IOException also if a file cannot be read
+     * @throws CorruptStoreException if startup would reject the store
+     * @throws IOException if a file cannot be read
      */
     public static StoreFigures read(FileSystem files, Path root) throws IOException {
         try (StoredLog log = StoredLog.open(files, root)) {
@@ -51,16 +52,16 @@ public record StoreFigures(
     }
 
     private static StoreFigures of(StoredLog log) throws IOException {
-        try (ImageReader image = log.image()) {
-            return of(log, image);
+        try (ImageReader snapshot = log.image()) {
+            return of(log, snapshot);
         } catch (CorruptStoreException e) {
-            // A damaged image is none.
+            // Ignore a corrupt snapshot, as startup does.
             return of(log, null);
         }
     }
 
-    private static StoreFigures of(StoredLog log, @Nullable ImageReader image) throws IOException {
-        try (OfflineIndex loaded = OfflineIndex.load(log, image)) {
+    private static StoreFigures of(StoredLog log, @Nullable ImageReader snapshot) throws IOException {
+        try (OfflineIndex loaded = OfflineIndex.load(log, snapshot)) {
             long rows = 0;
             for (Iterator<Row> all = loaded.rows().all(); all.hasNext(); all.next()) {
                 rows++;
@@ -72,8 +73,8 @@ public record StoreFigures(
                     log.sizeBytes(),
                     log.changeBytesInUse() + loaded.rows().liveBytes(),
                     rows,
-                    image == null ? -1 : image.revision(),
-                    image == null ? 0 : image.sizeBytes());
+                    snapshot == null ? -1 : snapshot.revision(),
+                    snapshot == null ? 0 : snapshot.sizeBytes());
         }
     }
 }

@@ -5,10 +5,10 @@
 package dev.nightjar.core.mvcc.rows;
 
 /**
- * One entry of small replicated state (a member, an alarm, a lease): the latest body put for a type and an id.
+ * One entry of replicated metadata, such as a member, an alarm or a lease. Rows have no history.
  *
- * @param type kind of row, 0 to 65535, chosen by the owner of the state
- * @param id identity within the type
- * @param body content; not to be changed
+ * @param type one of {@link RowTypes}
+ * @param id unique within the type
+ * @param body the content, which must not be modified
  */
 public record Row(int type, byte[] id, byte[] body) {}

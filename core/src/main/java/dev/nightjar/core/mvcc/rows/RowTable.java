@@ -8,25 +8,25 @@ import java.util.Iterator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rows of one type, in a form that suits whoever reads them. The store changes them, at its start and on the apply
- * thread: nobody may see what no frame has. Any thread may read.
+ * The in-memory representation of the rows of one type. Only the store modifies a table, at startup and on the apply
+ * thread, so that every visible row is also in a frame. Implementations must allow concurrent reads.
  */
 public interface RowTable {
-    /** The rows' type. */
+    /** Returns the type of the rows. */
     int type();
 
-    /** The body of a row, null if there is none. */
+    /** Returns the body of a row, or null if there is none. */
     byte @Nullable [] get(byte[] id);
 
-    /** Adds or replaces a row; returns the body that it had. */
+    /** Adds or replaces a row and returns its previous body, or null. */
     byte @Nullable [] put(byte[] id, byte[] body);
 
-    /** Removes a row; returns the body that it had. */
+    /** Removes a row and returns its body, or null. */
     byte @Nullable [] remove(byte[] id);
 
     /**
-     * Walks over all rows, which may change meanwhile: one that is there from the beginning to the end comes once, with
-     * an old or a new body; one that comes or goes may be shown or not.
+     * Returns a weakly consistent iterator. A row that exists throughout the iteration is returned exactly once, with
+     * its old or new body; a row that is added or removed concurrently may or may not be returned.
      */
     Iterator<Row> rows();
 }

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.core.mvcc.rows;
 
-/** All types of rows. The numbers are part of the files' format: no two may be equal, and none may change. */
+/** The row types. The values are part of the on-disk format: they must be unique and must not change. */
 public final class RowTypes {
     public static final int MEMBER = 1;
     public static final int ALARM = 2;

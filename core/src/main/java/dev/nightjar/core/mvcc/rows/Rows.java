@@ -19,41 +19,46 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The small state beside the keys: for every type and id the latest body. The apply thread changes it; any thread
- * reads.
+ * All rows of a store: the latest body for each type and id. Modified by the apply thread; any thread may read.
  *
- * <p>The log keeps every row ever written until it is told that none of them counts. When the void ones take more room
- * than the others, all that exist are written anew, some in each frame, as there may be a million:
+ * <p>The log keeps every row record ever written. When obsolete records outweigh live ones, all live rows are rewritten
+ * between a BEGUN and a RESET marker, after which the records before BEGUN can be dropped. There may be millions of
+ * rows, so the rewrite is spread over many frames:
  *
  * <pre>
- *   frames    … | rows | BEGUN a b | c' d | e RESET | …     c was changed meanwhile
- *                  void, once it is complete
+ *   frames    … | old records | BEGUN a b | c' d | e RESET | …     c was updated during the rewrite
  * </pre>
  */
 public final class Rows {
 
     public static final int MAX_TYPE = 0xffff;
 
-    /** Below it they are not worth the write. */
-    public static final long MIN_VOID_BYTES = 1 << 20;
+    /** Fewer obsolete bytes are not worth a rewrite. */
+    public static final long MIN_OBSOLETE_BYTES = 1 << 20;
 
-    /** What is written anew with one frame: as much again as it has, so that there is an end, but within limits. */
-    static final int MIN_PIECE_BYTES = 16 << 10;
+    /**
+     * Bounds on the bytes rewritten per frame. Within them a rewrite doubles the frame, so that it outpaces updates.
+     */
+    static final int MIN_CHUNK_BYTES = 16 << 10;
 
-    static final int MAX_PIECE_BYTES = 1 << 20;
+    static final int MAX_CHUNK_BYTES = 1 << 20;
 
-    private static final byte[] NOTHING = {};
+    private static final byte[] EMPTY = {};
 
     private final ConcurrentSkipListMap<Integer, RowTable> types = new ConcurrentSkipListMap<>();
-    private long minVoidBytes = MIN_VOID_BYTES;
-    private int minPieceBytes = MIN_PIECE_BYTES;
+    private long minObsoleteBytes = MIN_OBSOLETE_BYTES;
+    private int minChunkBytes = MIN_CHUNK_BYTES;
     private volatile long liveBytes;
-    private long voidBytes;
+    private long obsoleteBytes;
 
-    /** The rows that are still to be written anew; null while none are. Apply thread. */
-    private @Nullable Iterator<Row> old;
+    /** The rows that remain to be rewritten; null if no rewrite is in progress. Apply thread only. */
+    private @Nullable Iterator<Row> pendingRewrite;
 
-    /** @param tables empty ones for types that are not to be kept just as they are */
+    /**
+     * Creates an empty set of rows.
+     *
+     * @param tables empty tables for the types that have a representation of their own
+     */
     public Rows(RowTable... tables) {
         for (RowTable table : tables) {
             types.put(table.type(), table);
@@ -62,22 +67,22 @@ public final class Rows {
 
     public void put(int type, byte[] id, byte[] body) {
         byte[] before = types.computeIfAbsent(type, SortedRows::new).put(id, body);
-        exchange(before == null ? 0 : bytes(id, before), bytes(id, body));
+        updateSizes(before == null ? 0 : bytes(id, before), bytes(id, body));
     }
 
     public void remove(int type, byte[] id) {
         RowTable rows = types.get(type);
         byte[] before = rows == null ? null : rows.remove(id);
         if (before != null) {
-            exchange(bytes(id, before), 0);
-            voidBytes += bytes(id, NOTHING);
+            updateSizes(bytes(id, before), 0);
+            obsoleteBytes += bytes(id, EMPTY);
         }
     }
 
-    private void exchange(long gone, long come) {
+    private void updateSizes(long removedBytes, long addedBytes) {
         long live = liveBytes;
-        liveBytes = live - gone + come;
-        voidBytes += gone;
+        liveBytes = live - removedBytes + addedBytes;
+        obsoleteBytes += removedBytes;
     }
 
     public byte @Nullable [] get(int type, byte[] id) {
@@ -94,7 +99,7 @@ public final class Rows {
         return all;
     }
 
-    /** Walks over all rows of all types, see {@link RowTable#rows}. */
+    /** Iterates over the rows of all types; see {@link RowTable#rows}. */
     public Iterator<Row> all() {
         Iterator<RowTable> tables = types.values().iterator();
         return new Iterator<>() {
@@ -118,7 +123,7 @@ public final class Rows {
         };
     }
 
-    /** Bytes of the records of all rows that exist. */
+    /** Returns the on-disk size of the live rows. */
     public long liveBytes() {
         return liveBytes;
     }
@@ -128,57 +133,57 @@ public final class Rows {
      * this revision, but etcd writes a record for it, so hashes and backups must include one.
      */
     public long raisedRevision() {
-        byte[] row = get(RowTypes.RAISED_REVISION, NOTHING);
+        byte[] row = get(RowTypes.RAISED_REVISION, EMPTY);
         return row == null ? 0 : ByteBuffer.wrap(row).getLong();
     }
 
-    /** Other limits than a server has: for tests, which have little data. */
-    public void limits(long leastVoidBytes, int leastPieceBytes) {
-        minVoidBytes = leastVoidBytes;
-        minPieceBytes = leastPieceBytes;
+    /** Lowers the rewrite thresholds, for tests with little data. */
+    public void setRewriteThresholds(long obsoleteThreshold, int chunkBytes) {
+        minObsoleteBytes = obsoleteThreshold;
+        minChunkBytes = chunkBytes;
     }
 
-    /** Adds to a frame what is due of writing all rows anew. */
+    /** Adds the next chunk of the rewrite to a frame, starting a rewrite if one is due. */
     public void rewrite(Frame frame) {
-        Iterator<Row> rest = old;
-        if (rest == null) {
-            if (voidBytes <= Math.max(minVoidBytes, liveBytes)) {
+        Iterator<Row> remaining = pendingRewrite;
+        if (remaining == null) {
+            if (obsoleteBytes <= Math.max(minObsoleteBytes, liveBytes)) {
                 return;
             }
-            rest = all();
+            remaining = all();
             frame.rowsBegun();
         }
-        long end = frame.length() + (long) Math.clamp(frame.length(), minPieceBytes, MAX_PIECE_BYTES);
-        while (frame.length() < end && rest.hasNext()) {
-            Row row = rest.next();
-            byte[] body = get(row.type(), row.id()); // it may have changed since the walk came to it
+        long end = frame.length() + (long) Math.clamp(frame.length(), minChunkBytes, MAX_CHUNK_BYTES);
+        while (frame.length() < end && remaining.hasNext()) {
+            Row row = remaining.next();
+            byte[] body = get(row.type(), row.id()); // the iterator's copy may be stale
             if (body != null) {
                 frame.row(row.type(), row.id(), body);
             }
         }
-        old = rest;
-        if (!rest.hasNext()) {
+        pendingRewrite = remaining;
+        if (!remaining.hasNext()) {
             frame.rowsReset();
-            voidBytes = 0;
-            old = null;
+            obsoleteBytes = 0;
+            pendingRewrite = null;
         }
     }
 
-    /** All rows have been read that were written anew: any other is void. */
-    public void retain(Predicate<Row> writtenAnew) {
+    /** Removes the rows that do not match, and resets the count of obsolete bytes. */
+    public void retain(Predicate<Row> filter) {
         all().forEachRemaining(row -> {
-            if (!writtenAnew.test(row)) {
+            if (!filter.test(row)) {
                 remove(row.type(), row.id());
             }
         });
-        voidBytes = 0;
+        obsoleteBytes = 0;
     }
 
     private static long bytes(byte[] id, byte[] body) {
         return (long) StoredRecord.HEADER_BYTES + id.length + body.length;
     }
 
-    /** Rows as they are, ascending by id (unsigned bytes). */
+    /** The default table: raw bodies, ordered by id as unsigned bytes. */
     private static final class SortedRows implements RowTable {
         private final int type;
         private final ConcurrentSkipListMap<byte[], byte[]> bodies =

@@ -5,18 +5,18 @@
 package dev.nightjar.core.mvcc.offline;
 
 import static dev.nightjar.core.mvcc.CheckedStore.DATA;
-import static dev.nightjar.core.mvcc.CheckedStore.IMAGE;
+import static dev.nightjar.core.mvcc.CheckedStore.SNAPSHOT;
 import static dev.nightjar.core.mvcc.CheckedStore.STORE;
 import static dev.nightjar.core.mvcc.CheckedStore.check;
+import static dev.nightjar.core.mvcc.CheckedStore.corruptions;
 import static dev.nightjar.core.mvcc.CheckedStore.createStore;
-import static dev.nightjar.core.mvcc.CheckedStore.damages;
 import static dev.nightjar.core.mvcc.CheckedStore.fill;
 import static dev.nightjar.core.mvcc.CheckedStore.findings;
-import static dev.nightjar.core.mvcc.CheckedStore.isRefused;
+import static dev.nightjar.core.mvcc.CheckedStore.isRejected;
+import static dev.nightjar.core.mvcc.CheckedStore.runReadOnly;
 import static dev.nightjar.core.mvcc.CheckedStore.segments;
-import static dev.nightjar.core.mvcc.CheckedStore.unchanged;
-import static dev.nightjar.core.mvcc.StoreSteps.log;
-import static dev.nightjar.core.mvcc.StoreSteps.put;
+import static dev.nightjar.core.mvcc.StoreTestUtil.log;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.common.fs.FileHandle;
@@ -33,7 +33,7 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** Segments, files and the log as a whole; the image is {@code StoreCheckImageTest}'s. */
+/** Segments, files and the log as a whole; the image is {@code IndexSnapshotCheckTest}'s. */
 class StoreCheckTest {
 
     private static final Path COPY = Path.of("/copy");
@@ -42,7 +42,7 @@ class StoreCheckTest {
     private final HostileFileSystem files = new HostileFileSystem();
 
     @Test
-    void aWholeStoreHasNoFindingsAndSaysWhatItHolds() throws IOException {
+    void intact_store_has_a_result_per_file_and_no_findings() throws IOException {
         createStore(files);
         List<CheckResult> results = check(files);
         assertThat(results).allMatch(result -> result.findings().isEmpty());
@@ -52,7 +52,7 @@ class StoreCheckTest {
     }
 
     @Test
-    void aStoreWithoutImageAndOneNeverWrittenAreWhole() throws IOException {
+    void empty_store_and_store_without_a_snapshot_are_intact() throws IOException {
         assertThat(check(files))
                 .singleElement()
                 .matches(result -> result.findings().isEmpty());
@@ -64,7 +64,7 @@ class StoreCheckTest {
     }
 
     @Test
-    void figuresAreThoseOfTheOpenStore() throws IOException {
+    void offline_stats_match_the_open_store() throws IOException {
         long inUse;
         long keys;
         long revision;
@@ -77,30 +77,29 @@ class StoreCheckTest {
             compacted = store.compactedRevision();
         }
         files.stopAfter(0);
-        StoreFigures figures = StoreFigures.read(files, STORE);
-        assertThat(figures.keys()).isEqualTo(keys).isEqualTo(59);
-        assertThat(figures.last().revision()).isEqualTo(revision);
-        assertThat(figures.last().compactedRevision()).isEqualTo(compacted);
-        assertThat(figures.segments()).isEqualTo(segments(files).size());
-        assertThat(figures.bytesInUse()).isEqualTo(inUse);
-        assertThat(figures.bytes())
+        StoreFigures stats = StoreFigures.read(files, STORE);
+        assertThat(stats.keys()).isEqualTo(keys).isEqualTo(59);
+        assertThat(stats.last().revision()).isEqualTo(revision);
+        assertThat(stats.last().compactedRevision()).isEqualTo(compacted);
+        assertThat(stats.segments()).isEqualTo(segments(files).size());
+        assertThat(stats.bytesInUse()).isEqualTo(inUse);
+        assertThat(stats.bytes())
                 .isEqualTo(segments(files).stream()
                         .mapToLong(path -> files.content(path).length)
                         .sum());
-        assertThat(figures.rows()).isEqualTo(4);
-        assertThat(figures.imageRevision()).isEqualTo(revision - 3);
-        assertThat(figures.imageBytes()).isEqualTo(files.content(IMAGE).length);
+        assertThat(stats.rows()).isEqualTo(4);
+        assertThat(stats.imageRevision()).isEqualTo(revision - 3);
+        assertThat(stats.imageBytes()).isEqualTo(files.content(SNAPSHOT).length);
         files.stopAfter(Long.MAX_VALUE);
-        files.lose(IMAGE);
+        files.lose(SNAPSHOT);
         assertThat(StoreFigures.read(files, STORE))
-                .isEqualTo(
-                        new StoreFigures(keys, figures.last(), figures.segments(), figures.bytes(), inUse, 4, -1, 0));
+                .isEqualTo(new StoreFigures(keys, stats.last(), stats.segments(), stats.bytes(), inUse, 4, -1, 0));
     }
 
     @Test
-    void aFlippedByteOfASegmentIsNamedAndIsDamageExactlyIfAStartOrScrubWouldRefuseIt() throws IOException {
+    void bit_flip_is_reported_as_corruption_exactly_if_startup_or_scrub_rejects_it() throws IOException {
         createStore(files);
-        int refused = 0;
+        int rejected = 0;
         for (Path segment : segments(files)) {
             int size = files.content(segment).length;
             for (int offset = 0; offset < size; offset += offset < 200 || offset > size - 200 ? 1 : 31) {
@@ -111,18 +110,18 @@ class StoreCheckTest {
                 assertThat(found)
                         .as("%s at %d", segment, offset)
                         .anyMatch(finding -> finding.file().equals(segment.toString()) && finding.offset() <= at);
-                boolean isRefused = isRefused(damaged);
+                boolean rejectedAtStartup = isRejected(damaged);
                 assertThat(found.stream().anyMatch(Finding::isDamage))
                         .as("%s at %d: %s", segment, offset, found)
-                        .isEqualTo(isRefused);
-                refused += isRefused ? 1 : 0;
+                        .isEqualTo(rejectedAtStartup);
+                rejected += rejectedAtStartup ? 1 : 0;
             }
         }
-        assertThat(refused).isPositive();
+        assertThat(rejected).isPositive();
     }
 
     @Test
-    void everyDamageIsNamedNotOnlyTheFirst() throws IOException {
+    void every_corruption_is_reported() throws IOException {
         createStore(files);
         List<Path> segments = segments(files);
         Path first = segments.getFirst();
@@ -130,13 +129,13 @@ class StoreCheckTest {
         files.flip(first, files.content(first).length / 2, 1);
         files.flip(second, 3, 1);
         files.flip(second, files.content(second).length / 2, 1);
-        assertThat(damages(files)).extracting(Finding::file).contains(first.toString(), second.toString());
-        assertThat(damages(files).stream().filter(finding -> finding.file().equals(second.toString())))
+        assertThat(corruptions(files)).extracting(Finding::file).contains(first.toString(), second.toString());
+        assertThat(corruptions(files).stream().filter(finding -> finding.file().equals(second.toString())))
                 .hasSizeGreaterThan(1);
     }
 
     @Test
-    void aTornEndIsNoDamage() throws IOException {
+    void torn_tail_is_not_corruption() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             fill(store);
             put(store, "last", "words");
@@ -149,7 +148,7 @@ class StoreCheckTest {
                         .singleElement()
                         .matches(
                                 finding -> !finding.isDamage() && finding.file().equals(last.toString()));
-                assertThat(isRefused(torn)).isFalse();
+                assertThat(isRejected(torn)).isFalse();
             }
         }
     }
@@ -163,43 +162,43 @@ class StoreCheckTest {
     }
 
     @Test
-    void missingAndForeignFilesAreDamage() throws IOException {
+    void missing_and_misplaced_segments_are_corruption() throws IOException {
         createStore(files);
         List<Path> segments = segments(files);
         assertThat(segments).hasSizeGreaterThan(2);
         for (Path segment : segments.subList(0, segments.size() - 1)) {
             HostileFileSystem disk = files.copy();
             disk.lose(segment);
-            assertThat(damages(disk)).as("without %s", segment).isNotEmpty();
-            assertThat(isRefused(disk)).isTrue();
+            assertThat(corruptions(disk)).as("without %s", segment).isNotEmpty();
+            assertThat(isRejected(disk)).isTrue();
         }
         HostileFileSystem swapped = files.copy();
         swapped.lose(segments.getFirst());
         swapped.rename(segments.get(1), segments.getFirst());
-        assertThat(damages(swapped))
+        assertThat(corruptions(swapped))
                 .anyMatch(finding -> finding.file().equals(segments.getFirst().toString())
                         && finding.what().contains("belongs to"));
     }
 
     @Test
-    void aDamagedOrMissingFormatFileIsDamage() throws IOException {
+    void corrupt_or_missing_format_file_is_reported() throws IOException {
         createStore(files);
         Path format = STORE.resolve("format");
         for (int offset = 0; offset < files.content(format).length; offset++) {
             HostileFileSystem disk = files.copy();
             disk.flip(format, offset, 1);
-            assertThat(damages(disk))
+            assertThat(corruptions(disk))
                     .singleElement()
                     .matches(finding -> finding.file().equals(format.toString()));
         }
         files.lose(format);
-        assertThat(damages(files))
+        assertThat(corruptions(files))
                 .singleElement()
                 .matches(finding -> finding.what().contains("the file is missing"));
     }
 
     @Test
-    void filesThatAStartRemovesAreToldAndNoDamage() throws IOException {
+    void leftover_files_are_reported_but_are_not_corruption() throws IOException {
         createStore(files);
         files.createDirectories(STORE.resolve("data-00000002"));
         for (Path path : List.of(DATA.resolve("index.tmp"), STORE.resolve("data-00000002/x"))) {
@@ -217,7 +216,7 @@ class StoreCheckTest {
     }
 
     @Test
-    void aCheckpointIsCheckedToItsEnd() throws IOException {
+    void every_file_of_a_checkpoint_is_checked() throws IOException {
         files.createDirectories(COPY);
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             fill(store);
@@ -241,14 +240,14 @@ class StoreCheckTest {
     }
 
     private static List<Finding> checkCopy(HostileFileSystem disk) throws IOException {
-        return unchanged(disk, COPY, StoreCheck::checkCheckpoint).stream()
+        return runReadOnly(disk, COPY, StoreCheck::checkCheckpoint).stream()
                 .flatMap(result -> result.findings().stream())
                 .toList();
     }
 
-    /** Power losses anywhere in writing, compacting, packing and imaging: nothing of that is damage. */
+    /** Power losses during writes, compactions, merges and snapshots are not reported as corruption. */
     @Test
-    void whatACrashLeavesIsNoDamageAndItsImageAgreesWithItsLog() throws IOException {
+    void store_passes_the_check_after_any_crash() throws IOException {
         Random random = new Random(seed);
         for (int round = 0; round < 60; round++) {
             HostileFileSystem disk = new HostileFileSystem();
@@ -259,11 +258,13 @@ class StoreCheckTest {
                     store.sync();
                 }
             } catch (StoreFailedException | IOException e) {
-                // The disk has gone, as it was to.
+                // Expected: the injected disk failure.
             }
-            HostileFileSystem left = disk.crash(random);
-            assertThat(damages(left)).as("seed %d, round %d", seed, round).isEmpty();
-            assertThat(isRefused(left)).isFalse();
+            HostileFileSystem crashed = disk.crash(random);
+            assertThat(corruptions(crashed))
+                    .as("seed %d, round %d", seed, round)
+                    .isEmpty();
+            assertThat(isRejected(crashed)).isFalse();
         }
     }
 }

@@ -4,16 +4,16 @@
  */
 package dev.nightjar.core.mvcc.rows;
 
-import static dev.nightjar.core.mvcc.StoreSteps.bytes;
-import static dev.nightjar.core.mvcc.StoreSteps.commit;
-import static dev.nightjar.core.mvcc.StoreSteps.compactAndPack;
-import static dev.nightjar.core.mvcc.StoreSteps.log;
-import static dev.nightjar.core.mvcc.StoreSteps.put;
+import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
+import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
+import static dev.nightjar.core.mvcc.StoreTestUtil.compactAndMerge;
+import static dev.nightjar.core.mvcc.StoreTestUtil.log;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.mvcc.StoreSteps;
+import dev.nightjar.core.mvcc.StoreTestUtil;
 import dev.nightjar.core.storage.HostileFileSystem;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -48,60 +48,60 @@ class RowsTest {
     }
 
     @Test
-    void noFrameIsMadeLargeByRowsThatAreWrittenAnew() throws IOException {
+    void row_rewrite_is_spread_over_small_frames() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putAll(store, "first");
             long live = store.sizeBytes();
             putAll(store, "other");
-            store.putRow(1, id(7), bytes("other")); // now more are void than not
+            store.putRow(1, id(7), bytes("other")); // obsolete rows now outweigh live ones
             long written = 0;
             for (int i = 0; i < 100; i++) {
                 long before = store.sizeBytes();
                 put(store, "key", "v");
-                assertThat(store.sizeBytes() - before).isLessThan(Rows.MIN_PIECE_BYTES + 500);
+                assertThat(store.sizeBytes() - before).isLessThan(Rows.MIN_CHUNK_BYTES + 500);
                 written += store.sizeBytes() - before;
             }
             assertThat(written).isGreaterThan(live);
             store.removeRow(1, id(7));
-            compactAndPack(store);
+            compactAndMerge(store);
             assertThat(store.sizeBytes()).isLessThan(2 * live);
         }
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
-            assertThat(StoreSteps.rows(store, 1)).hasSize(ROWS - 1).allMatch(row -> row.endsWith("=other"));
+            assertThat(StoreTestUtil.rows(store, 1)).hasSize(ROWS - 1).allMatch(row -> row.endsWith("=other"));
         }
     }
 
     @Test
-    void largeFramesTakeMoreOfThemSoThatThereIsAnEnd() throws IOException {
+    void row_rewrite_keeps_up_with_large_frames() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putAll(store, "0");
             long live = store.sizeBytes();
             for (int i = 1; i < 10; i++) {
                 putAll(store, "" + i);
             }
-            compactAndPack(store);
+            compactAndMerge(store);
             assertThat(store.sizeBytes()).isLessThan(4 * live);
         }
     }
 
     @Test
-    void aWalkShowsOnceWhatIsThereAllTheTime() {
+    void iterator_returns_each_stable_row_exactly_once() {
         Rows rows = new Rows();
-        Set<String> stay = new TreeSet<>();
+        Set<String> stable = new TreeSet<>();
         for (int i = 0; i < 300; i++) {
             rows.put(i % 5, id(i), bytes("x"));
             if (i % 2 == 0) {
-                stay.add(i % 5 + "/" + text(id(i)));
+                stable.add(i % 5 + "/" + text(id(i)));
             }
         }
         List<String> seen = new ArrayList<>();
-        Iterator<Row> walk = rows.all();
-        for (int i = 299; walk.hasNext(); i -= 2) {
-            Row row = walk.next();
+        Iterator<Row> iterator = rows.all();
+        for (int i = 299; iterator.hasNext(); i -= 2) {
+            Row row = iterator.next();
             seen.add(row.type() + "/" + text(row.id()));
             rows.remove(Math.floorMod(i, 5), id(i));
             rows.put(Math.floorMod(i, 7), id(1000 + i), bytes("new"));
         }
-        assertThat(seen).doesNotHaveDuplicates().containsAll(stay);
+        assertThat(seen).doesNotHaveDuplicates().containsAll(stable);
     }
 }

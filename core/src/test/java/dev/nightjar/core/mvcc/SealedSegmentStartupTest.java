@@ -4,11 +4,11 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.all;
-import static dev.nightjar.core.mvcc.StoreSteps.log;
-import static dev.nightjar.core.mvcc.StoreSteps.overwrite;
-import static dev.nightjar.core.mvcc.StoreSteps.range;
-import static dev.nightjar.core.mvcc.StoreSteps.scan;
+import static dev.nightjar.core.mvcc.StoreTestUtil.all;
+import static dev.nightjar.core.mvcc.StoreTestUtil.log;
+import static dev.nightjar.core.mvcc.StoreTestUtil.overwrite;
+import static dev.nightjar.core.mvcc.StoreTestUtil.range;
+import static dev.nightjar.core.mvcc.StoreTestUtil.scan;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -21,8 +21,8 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A start does not read the sealed segments that the index image lists. */
-class UnchangedFilesTest {
+/** Startup does not read the sealed segments that the index snapshot lists. */
+class SealedSegmentStartupTest {
 
     private static final Path DATA = Path.of("/store/data-00000001");
 
@@ -34,7 +34,7 @@ class UnchangedFilesTest {
     void fillManySegments() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             overwrite(store, 600);
-            writeImage(store);
+            writeSnapshot(store);
             overwrite(store, 7);
             state = range(store, all());
             revisions = revisions(store, 2);
@@ -42,7 +42,7 @@ class UnchangedFilesTest {
         assertThat(segments()).hasSizeGreaterThan(10);
     }
 
-    private static void writeImage(MvccStore store) throws IOException {
+    private static void writeSnapshot(MvccStore store) throws IOException {
         boolean more = true;
         while (more) {
             more = store.compaction().imageStep();
@@ -74,17 +74,17 @@ class UnchangedFilesTest {
     }
 
     @Test
-    void theyAreNotReadAgain() throws IOException {
+    void sealed_segments_are_not_read_at_startup() throws IOException {
         assertThat(revisions).hasSize(607);
-        HostileFileSystem withoutImage = files.copy();
-        withoutImage.lose(DATA.resolve("index"));
-        long everything = bytesReadToOpen(withoutImage);
+        HostileFileSystem withoutSnapshot = files.copy();
+        withoutSnapshot.lose(DATA.resolve("index"));
+        long everything = bytesReadToOpen(withoutSnapshot);
         assertThat(bytesReadToOpen(files)).isLessThan(everything / 2);
         assertThat(bytesReadToOpen(files.copy())).isLessThan(everything / 2);
     }
 
     @Test
-    void truncatedOneIsRefused() {
+    void truncated_segment_is_rejected() {
         for (Path segment : segments().subList(0, segments().size() - 1)) {
             HostileFileSystem damaged = files.copy();
             damaged.truncate(segment, 300);
@@ -95,7 +95,7 @@ class UnchangedFilesTest {
     }
 
     @Test
-    void damageToWhatTheImageKnowsOfThemOnlyMakesTheStartReadAll() throws IOException {
+    void corrupt_segment_list_falls_back_to_reading_all_segments() throws IOException {
         for (int offset = 0; offset < 3000; offset += 3) {
             HostileFileSystem damaged = files.copy();
             damaged.flip(DATA.resolve("index"), offset, offset % 2 == 0 ? 0x40 : 0x80);
@@ -106,16 +106,16 @@ class UnchangedFilesTest {
     }
 
     @Test
-    void whatIsWrittenAfterSuchAStartIsKnownToTheNextImage() throws IOException {
-        for (int turn = 0; turn < 3; turn++) {
+    void segments_written_after_a_restart_are_in_the_next_snapshot() throws IOException {
+        for (int round = 0; round < 3; round++) {
             try (MvccStore store = MvccStore.open(log(files, "/store"))) {
                 overwrite(store, 300);
-                writeImage(store);
+                writeSnapshot(store);
                 state = range(store, all());
             }
             try (MvccStore store = MvccStore.open(log(files, "/store"))) {
                 assertThat(range(store, all())).isEqualTo(state);
-                assertThat(revisions(store, 2)).hasSize(607 + 300 * (turn + 1));
+                assertThat(revisions(store, 2)).hasSize(607 + 300 * (round + 1));
             }
         }
     }

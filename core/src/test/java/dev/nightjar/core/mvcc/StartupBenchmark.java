@@ -17,15 +17,14 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
 /**
- * Measures how long a store takes to open after its process was killed. Not a test; run it by hand, in two processes:
- * {@code java -cp … dev.nightjar.core.mvcc.StartMeasure fill <empty directory> [keys]}, then
- * {@code … open <directory>}.
+ * A manual benchmark of startup after a crash. Run {@code java -cp … dev.nightjar.core.mvcc.StartupBenchmark fill
+ * <empty directory> [keys]}, then {@code … open <directory>}.
  */
-final class StartMeasure {
+final class StartupBenchmark {
 
     private static final int BATCH = 64;
 
-    private StartMeasure() {}
+    private StartupBenchmark() {}
 
     public static void main(String[] arguments) throws IOException {
         PrintStream out = System.out;
@@ -51,9 +50,9 @@ final class StartMeasure {
     private static void fill(MvccStore store, int keys, PrintStream out) throws IOException {
         ByteBuffer value = ByteBuffer.allocate(256);
         new Random(1).nextBytes(value.array());
-        boolean imaging = false;
-        int images = 0;
-        long imageNanos = 0;
+        boolean snapshotting = false;
+        int snapshots = 0;
+        long snapshotNanos = 0;
         for (int i = 0; i < keys; ) {
             for (int j = 0; j < BATCH && i < keys; j++, i++) {
                 long scattered = i * 2_654_435_761L % keys;
@@ -68,16 +67,16 @@ final class StartMeasure {
             }
             store.commit(store.appliedIndex() + 1, 1);
             store.publish();
-            if (imaging || store.compaction().isImageDue()) {
+            if (snapshotting || store.compaction().isImageDue()) {
                 long start = System.nanoTime();
-                boolean before = imaging;
-                imaging = store.compaction().imageStep();
-                imageNanos += System.nanoTime() - start;
-                images += before && !imaging ? 1 : 0;
+                boolean before = snapshotting;
+                snapshotting = store.compaction().imageStep();
+                snapshotNanos += System.nanoTime() - start;
+                snapshots += before && !snapshotting ? 1 : 0;
             }
         }
         out.printf(
                 "%d images, %d ms, %d bytes behind the last%n",
-                images, imageNanos / 1_000_000, store.state().records().bytesBehindImage());
+                snapshots, snapshotNanos / 1_000_000, store.state().records().bytesBehindImage());
     }
 }

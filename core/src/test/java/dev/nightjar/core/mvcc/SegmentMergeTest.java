@@ -4,21 +4,21 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.NEVER;
-import static dev.nightjar.core.mvcc.StoreSteps.all;
-import static dev.nightjar.core.mvcc.StoreSteps.bytes;
-import static dev.nightjar.core.mvcc.StoreSteps.commit;
-import static dev.nightjar.core.mvcc.StoreSteps.compactAll;
-import static dev.nightjar.core.mvcc.StoreSteps.compactAndPack;
-import static dev.nightjar.core.mvcc.StoreSteps.delete;
-import static dev.nightjar.core.mvcc.StoreSteps.get;
-import static dev.nightjar.core.mvcc.StoreSteps.log;
-import static dev.nightjar.core.mvcc.StoreSteps.overwrite;
-import static dev.nightjar.core.mvcc.StoreSteps.pack;
-import static dev.nightjar.core.mvcc.StoreSteps.put;
-import static dev.nightjar.core.mvcc.StoreSteps.range;
-import static dev.nightjar.core.mvcc.StoreSteps.scan;
-import static dev.nightjar.core.mvcc.StoreSteps.text;
+import static dev.nightjar.core.mvcc.StoreTestUtil.NEVER;
+import static dev.nightjar.core.mvcc.StoreTestUtil.all;
+import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
+import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
+import static dev.nightjar.core.mvcc.StoreTestUtil.compactAll;
+import static dev.nightjar.core.mvcc.StoreTestUtil.compactAndMerge;
+import static dev.nightjar.core.mvcc.StoreTestUtil.delete;
+import static dev.nightjar.core.mvcc.StoreTestUtil.get;
+import static dev.nightjar.core.mvcc.StoreTestUtil.log;
+import static dev.nightjar.core.mvcc.StoreTestUtil.merge;
+import static dev.nightjar.core.mvcc.StoreTestUtil.overwrite;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
+import static dev.nightjar.core.mvcc.StoreTestUtil.range;
+import static dev.nightjar.core.mvcc.StoreTestUtil.scan;
+import static dev.nightjar.core.mvcc.StoreTestUtil.text;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -32,21 +32,21 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Giving disk space back; segments have 4096 bytes here. */
-class PackingTest {
+/** Segment merges reclaim disk space. Segments are 4096 bytes in these tests. */
+class SegmentMergeTest {
 
     private static final Path DATA = Path.of("/store/data-00000001");
 
     private final HostileFileSystem files = new HostileFileSystem();
 
     @Test
-    void spaceOfSupersededValuesComesBack() throws IOException {
+    void space_of_superseded_values_is_reclaimed() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             overwrite(store, 2000);
             long before = store.sizeBytes();
             int filesBefore = files.list(DATA).size();
             List<String> state = range(store, all());
-            compactAndPack(store);
+            compactAndMerge(store);
             assertThat(store.sizeBytes()).isLessThan(before / 10);
             assertThat(files.list(DATA).size()).isLessThan(filesBefore / 10);
             assertThat(range(store, all())).isEqualTo(state);
@@ -64,7 +64,7 @@ class PackingTest {
     }
 
     @Test
-    void historyAboveTheCompactedRevisionStays() throws IOException {
+    void history_above_the_compacted_revision_is_preserved() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             overwrite(store, 1000);
             delete(store, "key3");
@@ -73,7 +73,7 @@ class PackingTest {
             store.compact(900);
             commit(store);
             compactAll(store);
-            pack(store);
+            merge(store);
             assertThat(files.list(DATA)).anyMatch(name -> name.endsWith(".pack"));
             assertThat(range(store, all().atRevision(901))).isEqualTo(old);
             List<Change> after = scan(store, 900);
@@ -85,7 +85,7 @@ class PackingTest {
     }
 
     @Test
-    void replacedValueIsFoundThoughItsRecordHasMoved() throws IOException {
+    void previous_value_is_found_after_its_record_has_moved() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             put(store, "moved", "first");
             put(store, "gone", "lease");
@@ -96,9 +96,9 @@ class PackingTest {
             compactAll(store);
             WriteTxn txn = store.begin();
             txn.put(bytes("moved"), ByteBuffer.wrap(bytes("third")), 0);
-            DeleteResult deleted = txn.delete(bytes("gone"), StoreSteps.ONE);
-            pack(store);
-            // All three name places in files that are not there any more.
+            DeleteResult deleted = txn.delete(bytes("gone"), StoreTestUtil.ONE);
+            merge(store);
+            // The addresses recorded for the previous values now point into deleted segments.
             assertThat(text(deleted.iterator().next().previous().value())).isEqualTo("lease");
             assertThat(new String(previous(store, before), UTF_8)).endsWith("first");
             txn.end();
@@ -113,7 +113,7 @@ class PackingTest {
     }
 
     @Test
-    void manySmallSegmentsBecomeOne() throws IOException {
+    void small_segments_are_merged() throws IOException {
         for (int i = 0; i < 20; i++) {
             Path copy = Path.of("/copy" + i);
             files.createDirectories(copy);
@@ -125,14 +125,14 @@ class PackingTest {
         }
         assertThat(files.list(DATA)).hasSizeGreaterThan(20);
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
-            pack(store);
+            merge(store);
             assertThat(files.list(DATA)).hasSizeLessThan(10);
             assertThat(range(store, all())).hasSize(20);
         }
     }
 
     @Test
-    void voidRowsAreGivenBackAndTheOthersKept() throws IOException {
+    void obsolete_rows_are_reclaimed_and_live_rows_preserved() throws IOException {
         byte[] body = new byte[20_000];
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             store.putRow(1, bytes("kept"), bytes("row"));
@@ -143,36 +143,36 @@ class PackingTest {
             store.removeRow(2, bytes("row0"));
             commit(store);
             long before = store.sizeBytes();
-            compactAndPack(store);
-            assertThat(store.sizeBytes()).isBetween((long) body.length, before - Rows.MIN_VOID_BYTES);
+            compactAndMerge(store);
+            assertThat(store.sizeBytes()).isBetween((long) body.length, before - Rows.MIN_OBSOLETE_BYTES);
         }
         for (int i = 0; i < 2; i++) {
             try (MvccStore store = MvccStore.open(log(files, "/store"))) {
-                assertThat(StoreSteps.rows(store, 1)).containsExactly("kept=row");
+                assertThat(StoreTestUtil.rows(store, 1)).containsExactly("kept=row");
                 assertThat(store.rows(2))
                         .extracting(row -> new String(row.id(), UTF_8))
                         .containsExactly("row1", "row2");
-                compactAndPack(store);
+                compactAndMerge(store);
             }
         }
     }
 
     @Test
-    void rowsBehindTheirResetSurviveThePackingOfItsSegment() throws IOException {
-        byte[] body = new byte[(int) Rows.MIN_VOID_BYTES / 50];
+    void rows_after_a_reset_marker_survive_the_merge_of_its_segment() throws IOException {
+        byte[] body = new byte[(int) Rows.MIN_OBSOLETE_BYTES / 50];
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             store.putRow(1, bytes("kept"), bytes("row"));
             for (int i = 0; i < 50; i++) {
                 store.putRow(2, bytes("big"), body);
             }
             commit(store);
-            // One more makes the reset due; it is small, and so is the segment that it goes to.
+            // This triggers the row rewrite, which is small and goes to a small segment.
             store.removeRow(2, bytes("big"));
             commit(store);
             put(store, "key0", "v");
             store.putRow(1, bytes("later"), bytes("row"));
             overwrite(store, 200);
-            compactAndPack(store);
+            compactAndMerge(store);
             assertThat(store.sizeBytes()).isLessThan(10_000);
         }
         for (int i = 0; i < 2; i++) {
@@ -181,16 +181,16 @@ class PackingTest {
                         .extracting(row -> new String(row.id(), UTF_8))
                         .containsExactly("kept", "later");
                 assertThat(store.rows(2)).isEmpty();
-                compactAndPack(store);
+                compactAndMerge(store);
             }
         }
     }
 
     @Test
-    void packStepIsBounded() throws IOException {
+    void merge_step_is_bounded() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
-            StoreSteps.putMany(store, 3000, "v");
-            StoreSteps.putMany(store, 1600, "w");
+            StoreTestUtil.putMany(store, 3000, "v");
+            StoreTestUtil.putMany(store, 1600, "w");
             store.compact(store.currentRevision());
             commit(store);
             compactAll(store);
@@ -198,30 +198,30 @@ class PackingTest {
             while (store.compaction().packStep(false)) {
                 steps++;
             }
-            // To begin, to copy, and to tell 1400 new places, 256 at a time.
+            // One step to start, one to copy, and six to relocate 1400 addresses, 256 per step.
             assertThat(steps).isEqualTo(8);
         }
     }
 
     @Test
-    void deletedKeyDoesNotComeBackWhileAnOldValueIsStillOnDisk() throws IOException {
+    void deleted_key_is_not_resurrected_by_an_old_value_on_disk() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
-            // The first segment stays: most of it is in use.
+            // The first segment is mostly live and is not merged.
             putLong(store, "dead");
             putLong(store, "live1");
             putLong(store, "live2");
             putLong(store, "live3");
-            // The second does not: the tombstone is all that is left of it.
+            // The second segment is merged, and only the tombstone survives.
             delete(store, "dead");
             overwrite(store, 200);
-            compactAndPack(store);
+            compactAndMerge(store);
             assertThat(files.list(DATA).getFirst()).endsWith(".seg");
             assertThat(files.list(DATA)).anyMatch(name -> name.endsWith(".pack"));
         }
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             assertThat(store.range(RangeQuery.of(bytes("dead"))).count()).isZero();
             assertThat(store.range(RangeQuery.of(bytes("live1"))).count()).isEqualTo(1);
-            compactAndPack(store);
+            compactAndMerge(store);
         }
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             assertThat(store.range(RangeQuery.of(bytes("dead"))).count()).isZero();
@@ -229,7 +229,7 @@ class PackingTest {
     }
 
     @Test
-    void tombstonesThatWaitAreSweptWhenTheyBecomeMany() throws IOException {
+    void accumulated_tombstones_trigger_a_merge_of_older_segments() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putLong(store, "dead");
             putLong(store, "live1");
@@ -240,7 +240,7 @@ class PackingTest {
                 put(store, "short" + i, "v");
                 delete(store, "short" + i);
             }
-            compactAndPack(store);
+            compactAndMerge(store);
             assertThat(store.sizeBytes() - store.sizeInUseBytes()).isLessThan(4096);
             assertThat(files.list(DATA).getFirst()).endsWith(".pack");
         }
@@ -254,7 +254,7 @@ class PackingTest {
     }
 
     @Test
-    void hashTellsDifferentStoresApartButNotHowFarCompactionHasCome() throws IOException {
+    void hash_depends_on_content_but_not_on_compaction_progress() throws IOException {
         KvHash lazy;
         try (MvccStore store = MvccStore.open(log(files, "/lazy"))) {
             history(store, "v");

@@ -16,14 +16,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 
-/** Short words for what tests do with a store: keys and values as text, each write its own batch. */
-public final class StoreSteps {
+/** Test helpers for a store. Keys and values are strings, and each write is its own batch. */
+public final class StoreTestUtil {
 
     public static final byte[] ALL = {0};
     public static final byte[] ONE = {};
     public static final BooleanSupplier NEVER = () -> false;
 
-    private StoreSteps() {}
+    private StoreTestUtil() {}
 
     public static SegmentLog log(HostileFileSystem files, String directory) throws IOException {
         return SegmentLog.open(options(files, directory));
@@ -84,7 +84,7 @@ public final class StoreSteps {
         return store.compaction().forgottenRevision();
     }
 
-    public static void pack(MvccStore store) throws IOException {
+    public static void merge(MvccStore store) throws IOException {
         boolean more = true;
         while (more) {
             more = store.compaction().packStep(false);
@@ -102,16 +102,16 @@ public final class StoreSteps {
         return total;
     }
 
-    public static void compactAndPack(MvccStore store) throws IOException {
+    public static void compactAndMerge(MvccStore store) throws IOException {
         if (store.compactedRevision() < store.currentRevision()) {
             store.compact(store.currentRevision());
             commit(store);
         }
         compactAll(store);
-        pack(store);
+        merge(store);
     }
 
-    /** Puts ten keys in turn, so many times in all. */
+    /** Performs {@code count} puts, cycling through ten keys. */
     public static void overwrite(MvccStore store, int count) {
         for (int i = 0; i < count; i++) {
             put(store, "key" + i % 10, "a value of some length " + i);

@@ -4,15 +4,15 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.all;
-import static dev.nightjar.core.mvcc.StoreSteps.commit;
-import static dev.nightjar.core.mvcc.StoreSteps.compactAll;
-import static dev.nightjar.core.mvcc.StoreSteps.compactAndPack;
-import static dev.nightjar.core.mvcc.StoreSteps.log;
-import static dev.nightjar.core.mvcc.StoreSteps.options;
-import static dev.nightjar.core.mvcc.StoreSteps.overwrite;
-import static dev.nightjar.core.mvcc.StoreSteps.pack;
-import static dev.nightjar.core.mvcc.StoreSteps.range;
+import static dev.nightjar.core.mvcc.StoreTestUtil.all;
+import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
+import static dev.nightjar.core.mvcc.StoreTestUtil.compactAll;
+import static dev.nightjar.core.mvcc.StoreTestUtil.compactAndMerge;
+import static dev.nightjar.core.mvcc.StoreTestUtil.log;
+import static dev.nightjar.core.mvcc.StoreTestUtil.merge;
+import static dev.nightjar.core.mvcc.StoreTestUtil.options;
+import static dev.nightjar.core.mvcc.StoreTestUtil.overwrite;
+import static dev.nightjar.core.mvcc.StoreTestUtil.range;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -27,8 +27,8 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** Packing on disks that fail: whatever happens in the middle of it, nothing is lost. */
-class PackingFaultTest {
+/** Segment merges lose no data when the disk fails. */
+class SegmentMergeFaultTest {
 
     private static final Path DATA = Path.of("/store/data-00000001");
 
@@ -36,7 +36,7 @@ class PackingFaultTest {
     private final HostileFileSystem files = new HostileFileSystem();
 
     @Test
-    void checkpointInTheMiddleOfPackingIsWhole() throws IOException {
+    void checkpoint_during_a_merge_is_complete() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             overwrite(store, 1000);
             store.compact(store.currentRevision());
@@ -63,7 +63,7 @@ class PackingFaultTest {
     }
 
     @Test
-    void powerLossAtAnyStepOfPackingLosesNothing() throws IOException {
+    void power_loss_at_any_merge_step_loses_nothing() throws IOException {
         Random random = new Random(seed);
         for (int run = 0; run < 40; run++) {
             HostileFileSystem disk = new HostileFileSystem();
@@ -82,7 +82,7 @@ class PackingFaultTest {
             try (MvccStore again = MvccStore.open(log(after, "/store"))) {
                 assertThat(again.appliedIndex()).as("seed %d", seed).isEqualTo(durable);
                 assertThat(range(again, all())).as("seed %d", seed).isEqualTo(state);
-                pack(again);
+                merge(again);
                 assertThat(range(again, all())).as("seed %d", seed).isEqualTo(state);
             }
             assertThat(after.list(DATA)).noneMatch(name -> name.endsWith(".tmp"));
@@ -90,7 +90,7 @@ class PackingFaultTest {
     }
 
     @Test
-    void fullDiskAtAnyStepOfPackingLosesNothingAndItCanBeTriedAgain() throws IOException {
+    void merge_on_a_full_disk_loses_nothing_and_can_be_retried() throws IOException {
         for (int budget = 0; budget < 4000; budget += 130) {
             HostileFileSystem disk = new HostileFileSystem();
             try (MvccStore store = MvccStore.open(log(disk, "/store"))) {
@@ -101,14 +101,14 @@ class PackingFaultTest {
                 List<String> state = range(store, all());
                 disk.setFreeBytes(budget);
                 try {
-                    pack(store);
+                    merge(store);
                 } catch (IOException e) {
                     assertThat(e).hasMessageContaining("No space left");
                 }
                 assertThat(range(store, all())).isEqualTo(state);
                 assertThat(disk.list(DATA)).noneMatch(name -> name.endsWith(".tmp"));
                 disk.setFreeBytes(Long.MAX_VALUE);
-                pack(store);
+                merge(store);
                 assertThat(store.compaction().packStep(false)).isFalse();
                 assertThat(range(store, all())).isEqualTo(state);
             }
@@ -116,14 +116,14 @@ class PackingFaultTest {
     }
 
     @Test
-    void damageIsNeitherPackedNorBackedUpUnderNewChecksums() throws IOException {
+    void corrupt_record_is_neither_merged_nor_backed_up() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
-            StoreSteps.put(store, "kept", "canary");
+            StoreTestUtil.put(store, "kept", "canary");
             overwrite(store, 300);
             Path first = DATA.resolve(Collections.min(files.list(DATA)));
             files.flip(first, new String(files.content(first), StandardCharsets.ISO_8859_1).indexOf("canary"), 1);
 
-            assertThatThrownBy(() -> compactAndPack(store))
+            assertThatThrownBy(() -> compactAndMerge(store))
                     .hasCauseInstanceOf(CorruptStoreException.class)
                     .hasMessageContaining(first + ", offset");
             assertThat(files.list(DATA)).noneMatch(name -> name.endsWith(".tmp") || name.endsWith(".pack"));
@@ -134,28 +134,28 @@ class PackingFaultTest {
     }
 
     @Test
-    void everyByteOfAPackedSegmentIsChecked() throws IOException {
+    void every_byte_of_a_merged_segment_is_checked() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             overwrite(store, 100);
-            compactAndPack(store);
+            compactAndMerge(store);
         }
-        Path packed = DATA.resolve(files.list(DATA).stream()
+        Path merged = DATA.resolve(files.list(DATA).stream()
                 .filter(name -> name.endsWith(".pack"))
                 .findFirst()
                 .orElseThrow());
-        int length = files.content(packed).length;
+        int length = files.content(merged).length;
         for (int at = 0; at < length; at++) {
             HostileFileSystem damaged = files.copy();
-            damaged.flip(packed, at, 1);
+            damaged.flip(merged, at, 1);
             assertThatThrownBy(() -> log(damaged, "/store"))
                     .isInstanceOf(CorruptStoreException.class)
                     .hasMessageContaining(".pack, offset");
         }
         HostileFileSystem cut = files.copy();
-        cut.truncate(packed, length - 1);
+        cut.truncate(merged, length - 1);
         assertThatThrownBy(() -> log(cut, "/store")).isInstanceOf(CorruptStoreException.class);
         HostileFileSystem lost = files.copy();
-        lost.lose(packed);
+        lost.lose(merged);
         assertThatThrownBy(() -> log(lost, "/store")).isInstanceOf(CorruptStoreException.class);
     }
 }

@@ -13,27 +13,26 @@ import java.util.List;
  * <pre>
  *   separators:         s0        s1        s2
  *   children:     c0    |    c1   |    c2   |    c3        child i holds keys k with s(i-1) <= k < s(i)
- *   counts:       n0         n1        n2        n3        keys below child i that exist now
+ *   counts:       n0         n1        n2        n3        live keys in the subtree of child i
  * </pre>
- *
- * {@code heads} holds eight bytes of each separator behind what they all have in common, {@code tails} the next eight:
- * a search stays in these arrays until both are equal. Heads alone are often equal, as most nodes hold the end of one
- * directory of keys and the beginning of the next.
+ * {@code heads} caches the eight bytes of each separator that follow the common prefix, and {@code tails} the next
+ * eight. A search dereferences a separator only if both match. Heads alone often tie, because most nodes span the
+ * boundary between two key prefixes.
  */
-final class Node {
+final class InnerNode {
 
     static final int MAX_CHILDREN = 128;
-    /** A node with fewer children is merged with its neighbour if both fit well into one. */
-    static final int MERGE_CHILDREN = MAX_CHILDREN / 4;
+    /** A node with fewer children is merged with its right sibling if both fit in one node. */
+    static final int MERGE_THRESHOLD = MAX_CHILDREN / 4;
 
-    /** How often the common prefix is looked for anew, because it may have grown. */
-    private static final int REFRESH_CHILDREN = 16;
+    /** The common prefix may grow, so it is recomputed whenever the size reaches a multiple of this. */
+    private static final int PREFIX_REFRESH_INTERVAL = 16;
 
-    /** Whether the children are pages, not nodes. */
-    final boolean bottom;
+    /** Whether the children are leaf pages rather than nodes. */
+    final boolean hasLeafChildren;
 
     final int[] pages;
-    final Node[] nodes;
+    final InnerNode[] nodes;
     final int[] counts = new int[MAX_CHILDREN + 1];
     int size;
 
@@ -43,44 +42,44 @@ final class Node {
     private int prefix;
 
     private static final int[] NO_PAGES = {};
-    private static final Node[] NO_NODES = {};
+    private static final InnerNode[] NO_NODES = {};
 
-    Node(boolean bottom) {
-        this.bottom = bottom;
-        this.pages = bottom ? new int[MAX_CHILDREN + 1] : NO_PAGES;
-        this.nodes = bottom ? NO_NODES : new Node[MAX_CHILDREN + 1];
+    InnerNode(boolean hasLeafChildren) {
+        this.hasLeafChildren = hasLeafChildren;
+        this.pages = hasLeafChildren ? new int[MAX_CHILDREN + 1] : NO_PAGES;
+        this.nodes = hasLeafChildren ? NO_NODES : new InnerNode[MAX_CHILDREN + 1];
     }
 
-    /** A node with one child. */
-    static Node above(Node child) {
-        Node node = new Node(false);
+    /** Creates the parent of a single node. */
+    static InnerNode parentOf(InnerNode child) {
+        InnerNode node = new InnerNode(false);
         node.nodes[0] = child;
         node.counts[0] = child.total();
         node.size = 1;
         return node;
     }
 
-    /** A node with some children. */
-    static Node above(List<Node> children, List<byte[]> separators) {
-        Node node = new Node(false);
+    /** Creates the parent of several nodes. */
+    static InnerNode parentOf(List<InnerNode> children, List<byte[]> separators) {
+        InnerNode node = new InnerNode(false);
         for (int i = 0; i < children.size(); i++) {
             node.nodes[i] = children.get(i);
             node.counts[i] = children.get(i).total();
         }
-        node.complete(separators);
+        node.setSeparators(separators);
         return node;
     }
 
-    /** Puts the separators between children that are there already, with their counts. */
-    void complete(List<byte[]> between) {
-        size = between.size() + 1;
-        for (int i = 0; i < between.size(); i++) {
-            separators[i] = between.get(i);
+    /** Sets the separators and size of a new node whose children and counts have been filled in. */
+    void setSeparators(List<byte[]> keys) {
+        size = keys.size() + 1;
+        for (int i = 0; i < keys.size(); i++) {
+            separators[i] = keys.get(i);
         }
         refreshHeads();
     }
 
-    /** The child that holds a key. */
+    /** Returns the index of the child whose key range contains the key. */
     int childOf(byte[] key) {
         int count = size - 1;
         if (count == 0) {
@@ -115,7 +114,7 @@ final class Node {
         return low;
     }
 
-    /** The smallest key that lies to the right of a child. */
+    /** Returns the exclusive upper bound of a child's keys. */
     byte[] separatorAfter(int child) {
         return separators[child];
     }
@@ -124,7 +123,7 @@ final class Node {
         return sum(size);
     }
 
-    /** Keys below the first {@code children} children. */
+    /** Returns the number of live keys in the first {@code children} subtrees. */
     int sum(int children) {
         int sum = 0;
         for (int i = 0; i < children; i++) {
@@ -137,31 +136,31 @@ final class Node {
         return size > MAX_CHILDREN;
     }
 
-    // ---- changes
+    // ---- updates
 
-    void insertPage(int at, byte[] separator, int page, int count) {
-        insertSeparator(at, separator, count);
-        System.arraycopy(pages, at, pages, at + 1, size - 1 - at);
-        pages[at] = page;
+    void insertPage(int index, byte[] separator, int page, int count) {
+        insertSeparator(index, separator, count);
+        System.arraycopy(pages, index, pages, index + 1, size - 1 - index);
+        pages[index] = page;
     }
 
-    void insertNode(int at, byte[] separator, Node node, int count) {
-        insertSeparator(at, separator, count);
-        System.arraycopy(nodes, at, nodes, at + 1, size - 1 - at);
-        nodes[at] = node;
+    void insertNode(int index, byte[] separator, InnerNode node, int count) {
+        insertSeparator(index, separator, count);
+        System.arraycopy(nodes, index, nodes, index + 1, size - 1 - index);
+        nodes[index] = node;
     }
 
-    private void insertSeparator(int at, byte[] separator, int count) {
-        int separatorAt = at - 1;
+    private void insertSeparator(int index, byte[] separator, int count) {
+        int separatorAt = index - 1;
         int separatorCount = size - 1;
-        System.arraycopy(separators, separatorAt, separators, at, separatorCount - separatorAt);
-        System.arraycopy(heads, separatorAt, heads, at, separatorCount - separatorAt);
-        System.arraycopy(tails, separatorAt, tails, at, separatorCount - separatorAt);
-        System.arraycopy(counts, at, counts, at + 1, size - at);
+        System.arraycopy(separators, separatorAt, separators, index, separatorCount - separatorAt);
+        System.arraycopy(heads, separatorAt, heads, index, separatorCount - separatorAt);
+        System.arraycopy(tails, separatorAt, tails, index, separatorCount - separatorAt);
+        System.arraycopy(counts, index, counts, index + 1, size - index);
         separators[separatorAt] = separator;
-        counts[at] = count;
+        counts[index] = count;
         size++;
-        boolean refresh = size % REFRESH_CHILDREN == 0 || size < REFRESH_CHILDREN;
+        boolean refresh = size % PREFIX_REFRESH_INTERVAL == 0 || size < PREFIX_REFRESH_INTERVAL;
         if (!refresh && sharesPrefix(separator, separators[separatorAt == 0 ? 1 : 0])) {
             setHead(separatorAt);
         } else {
@@ -186,7 +185,7 @@ final class Node {
         tails[separator] = KeyBytes.longHead(separators[separator], prefix + Long.BYTES);
     }
 
-    /** Removes a child and the separator beside it. */
+    /** Removes a child and an adjacent separator. */
     void remove(int child) {
         int separatorAt = Math.max(0, child - 1);
         int moved = size - 1 - child;
@@ -195,7 +194,7 @@ final class Node {
             separators[size - 2] = NO_KEY;
         }
         System.arraycopy(counts, child + 1, counts, child, moved);
-        if (bottom) {
+        if (hasLeafChildren) {
             System.arraycopy(pages, child + 1, pages, child, moved);
         } else {
             System.arraycopy(nodes, child + 1, nodes, child, moved);
@@ -206,14 +205,14 @@ final class Node {
 
     private static final byte[] NO_KEY = {};
 
-    /** Moves the right half into a new node; {@link #splitSeparator} then tells the two apart. */
-    Node split() {
+    /** Moves the right half into a new node and leaves the key that separates the two in {@link #splitSeparator}. */
+    InnerNode split() {
         int left = size / 2;
-        Node right = new Node(bottom);
+        InnerNode right = new InnerNode(hasLeafChildren);
         right.size = size - left;
         System.arraycopy(separators, left, right.separators, 0, right.size - 1);
         System.arraycopy(counts, left, right.counts, 0, right.size);
-        if (bottom) {
+        if (hasLeafChildren) {
             System.arraycopy(pages, left, right.pages, 0, right.size);
         } else {
             System.arraycopy(nodes, left, right.nodes, 0, right.size);
@@ -229,12 +228,12 @@ final class Node {
 
     byte[] splitSeparator = NO_KEY;
 
-    /** Takes over all children of the next node, from which {@code separator} parts this one. */
-    void append(byte[] separator, Node right) {
+    /** Appends all children of the right sibling. */
+    void append(byte[] separator, InnerNode right) {
         separators[size - 1] = separator;
         System.arraycopy(right.separators, 0, separators, size, right.size - 1);
         System.arraycopy(right.counts, 0, counts, size, right.size);
-        if (bottom) {
+        if (hasLeafChildren) {
             System.arraycopy(right.pages, 0, pages, size, right.size);
         } else {
             System.arraycopy(right.nodes, 0, nodes, size, right.size);

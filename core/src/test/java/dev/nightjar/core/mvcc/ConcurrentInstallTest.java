@@ -4,10 +4,10 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.all;
-import static dev.nightjar.core.mvcc.StoreSteps.commit;
-import static dev.nightjar.core.mvcc.StoreSteps.put;
-import static dev.nightjar.core.mvcc.StoreSteps.putMany;
+import static dev.nightjar.core.mvcc.StoreTestUtil.all;
+import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
+import static dev.nightjar.core.mvcc.StoreTestUtil.putMany;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.common.fs.FileSystem;
@@ -29,13 +29,13 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Reads of a store on real files while snapshots take its place. */
-class InstallBesideReadsTest {
+/** Reads a store on real files while Raft snapshots are installed. */
+class ConcurrentInstallTest {
     private static final int KEYS = 2000;
     private static final int SNAPSHOTS = 12;
 
-    /** Takes no places to keep, so that a long answer has to go on with the index. */
-    private static final ResponseBudget NONE = new ResponseBudget(0);
+    /** Rejects every charge, so that a cursor has to keep scanning the index. */
+    private static final ResponseBudget EXHAUSTED = new ResponseBudget(0);
 
     @TempDir
     Path directory;
@@ -69,9 +69,9 @@ class InstallBesideReadsTest {
         follower.publish();
     }
 
-    /** Every revision writes all keys, so a read that sees two revisions has seen a mixture. */
+    /** Every revision writes all keys, so a result with two mod revisions would be a mix of two states. */
     @Test
-    void a_read_sees_one_state_or_the_other() throws Exception {
+    void read_sees_either_the_old_or_the_new_state() throws Exception {
         putMany(leader, KEYS, "0");
         install();
         AtomicBoolean stop = new AtomicBoolean();
@@ -119,7 +119,7 @@ class InstallBesideReadsTest {
         }
     }
 
-    /** Walks over the history as watchers do, with what each change has replaced. */
+    /** Scans the history with previous values, as watchers do. */
     private void scan(AtomicBoolean stop) {
         ChangeSource source = follower.changes();
         long next = 2;
@@ -139,9 +139,9 @@ class InstallBesideReadsTest {
         }
     }
 
-    /** Both stores have the same history, but not the same files. */
+    /** The stores have the same history but different record addresses. */
     @Test
-    void a_change_from_before_still_finds_what_it_replaced() throws IOException {
+    void change_from_before_an_install_still_finds_its_previous_value() throws IOException {
         follower.putRow(1, new byte[] {1}, new byte[77]);
         for (MvccStore store : List.of(follower, leader)) {
             put(store, "k", "1");
@@ -156,35 +156,35 @@ class InstallBesideReadsTest {
     }
 
     @Test
-    void a_long_answer_ends_with_the_state_that_it_began_with() throws IOException {
+    void open_cursor_completes_on_the_state_it_started_with() throws IOException {
         putMany(leader, RangeCursor.KEPT_PLACES + 5000, "before");
         install();
         byte[] expected = copy(follower.cursor(all(), ResponseBudget.UNLIMITED), 1 << 20);
-        RangeCursor patient = follower.cursor(all(), ResponseBudget.UNLIMITED);
-        RangeCursor poor = follower.cursor(all(), NONE);
+        RangeCursor buffering = follower.cursor(all(), ResponseBudget.UNLIMITED);
+        RangeCursor scanning = follower.cursor(all(), EXHAUSTED);
         putMany(leader, RangeCursor.KEPT_PLACES + 5000, "and behind");
         leader.compact(leader.currentRevision());
         commit(leader);
         install();
-        assertThat(poor.holdsCompaction()).isTrue();
-        assertThat(copy(patient, 10_000)).isEqualTo(expected);
-        assertThat(copy(poor, 10_000)).isEqualTo(expected);
+        assertThat(scanning.holdsCompaction()).isTrue();
+        assertThat(copy(buffering, 10_000)).isEqualTo(expected);
+        assertThat(copy(scanning, 10_000)).isEqualTo(expected);
     }
 
-    private static byte[] copy(RangeCursor cursor, int pieceBytes) {
+    private static byte[] copy(RangeCursor cursor, int chunkBytes) {
         try (cursor) {
             ByteBuffer all = ByteBuffer.allocate(Math.toIntExact(cursor.bytes()));
-            ByteBuffer piece = ByteBuffer.allocateDirect(pieceBytes);
+            ByteBuffer chunk = ByteBuffer.allocateDirect(chunkBytes);
             while (!cursor.isDone()) {
-                cursor.copy(piece.clear());
-                all.put(piece.flip());
+                cursor.copy(chunk.clear());
+                all.put(chunk.flip());
             }
             return all.array();
         }
     }
 
     @Test
-    void what_was_replaced_takes_neither_memory_nor_disk_when_nobody_reads_it() throws IOException {
+    void replaced_state_is_freed_after_its_last_reader() throws IOException {
         putMany(leader, KEYS, "before");
         install();
         ReadView view = follower.view(0);

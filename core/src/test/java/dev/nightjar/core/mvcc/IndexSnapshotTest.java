@@ -4,16 +4,16 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.StoreSteps.all;
-import static dev.nightjar.core.mvcc.StoreSteps.bytes;
-import static dev.nightjar.core.mvcc.StoreSteps.commit;
-import static dev.nightjar.core.mvcc.StoreSteps.compactAll;
-import static dev.nightjar.core.mvcc.StoreSteps.delete;
-import static dev.nightjar.core.mvcc.StoreSteps.log;
-import static dev.nightjar.core.mvcc.StoreSteps.options;
-import static dev.nightjar.core.mvcc.StoreSteps.put;
-import static dev.nightjar.core.mvcc.StoreSteps.putMany;
-import static dev.nightjar.core.mvcc.StoreSteps.range;
+import static dev.nightjar.core.mvcc.StoreTestUtil.all;
+import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
+import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
+import static dev.nightjar.core.mvcc.StoreTestUtil.compactAll;
+import static dev.nightjar.core.mvcc.StoreTestUtil.delete;
+import static dev.nightjar.core.mvcc.StoreTestUtil.log;
+import static dev.nightjar.core.mvcc.StoreTestUtil.options;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
+import static dev.nightjar.core.mvcc.StoreTestUtil.putMany;
+import static dev.nightjar.core.mvcc.StoreTestUtil.range;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.common.fs.FileSystem.OpenMode;
@@ -29,28 +29,28 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-class IndexImageTest {
+class IndexSnapshotTest {
 
     private static final Path DATA = Path.of("/store/data-00000001");
-    private static final Path IMAGE = DATA.resolve("index");
+    private static final Path SNAPSHOT = DATA.resolve("index");
 
     private final HostileFileSystem files = new HostileFileSystem();
 
     @Test
-    void startReadsTheImageAndWhatFollowsIt() throws IOException {
+    void startup_loads_the_snapshot_and_replays_only_later_records() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 3000, "v");
             assertThat(store.compaction().isImageDue()).isTrue();
-            writeImage(store);
+            writeSnapshot(store);
             assertThat(store.compaction().isImageDue()).isFalse();
             put(store, "later", "1");
         }
         try (SegmentLog log = log(files, "/store");
-                ImageReader image = image(log)) {
-            int[] shown = {0};
-            log.replay((place, record) -> shown[0]++);
-            assertThat(image.forgottenRevision()).isEqualTo(-1);
-            assertThat(shown[0]).isEqualTo(1);
+                ImageReader snapshot = snapshot(log)) {
+            int[] replayed = {0};
+            log.replay((address, record) -> replayed[0]++);
+            assertThat(snapshot.forgottenRevision()).isEqualTo(-1);
+            assertThat(replayed[0]).isEqualTo(1);
         }
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             assertThat(store.keyCount()).isEqualTo(3001);
@@ -58,15 +58,15 @@ class IndexImageTest {
         }
     }
 
-    private static ImageReader image(SegmentLog log) {
-        ImageReader image = log.image();
-        if (image == null) {
-            throw new AssertionError("there is no image");
+    private static ImageReader snapshot(SegmentLog log) {
+        ImageReader snapshot = log.image();
+        if (snapshot == null) {
+            throw new AssertionError("no index snapshot");
         }
-        return image;
+        return snapshot;
     }
 
-    private static void writeImage(MvccStore store) throws IOException {
+    private static void writeSnapshot(MvccStore store) throws IOException {
         boolean more = true;
         while (more) {
             more = store.compaction().imageStep();
@@ -74,7 +74,7 @@ class IndexImageTest {
     }
 
     @Test
-    void damagedImageIsLeftAloneAndTheWholeLogRead() throws IOException {
+    void corrupt_snapshot_falls_back_to_full_replay() throws IOException {
         List<String> state;
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 20, "v");
@@ -82,32 +82,32 @@ class IndexImageTest {
             put(store, "000008", "again");
             store.putRow(1, bytes("id"), bytes("body"));
             commit(store);
-            writeImage(store);
+            writeSnapshot(store);
             state = range(store, all());
         }
-        int size = files.content(IMAGE).length;
+        int size = files.content(SNAPSHOT).length;
         for (int offset = 0; offset < size; offset++) {
             HostileFileSystem damaged = files.copy();
-            damaged.flip(IMAGE, offset, 0x20);
+            damaged.flip(SNAPSHOT, offset, 0x20);
             assertState(damaged, state);
         }
         for (int length = 0; length < size; length += 7) {
-            HostileFileSystem cut = files.copy();
-            cut.truncate(IMAGE, length);
-            assertState(cut, state);
+            HostileFileSystem truncated = files.copy();
+            truncated.truncate(SNAPSHOT, length);
+            assertState(truncated, state);
         }
     }
 
     private static void assertState(HostileFileSystem disk, List<String> state) throws IOException {
         try (MvccStore store = MvccStore.open(log(disk, "/store"))) {
             assertThat(range(store, all())).isEqualTo(state);
-            assertThat(StoreSteps.rows(store, 1)).containsExactly("id=body");
+            assertThat(StoreTestUtil.rows(store, 1)).containsExactly("id=body");
             put(store, "after", "1");
         }
     }
 
     @Test
-    void imageWithRightChecksumsThatMakesNoSenseIsLeftAloneToo() throws IOException {
+    void malformed_snapshot_with_valid_checksums_is_ignored() throws IOException {
         for (int size : new int[] {2, 40, 8000}) {
             for (int kind : new int[] {IndexImage.PAGES, IndexImage.HISTORY, IndexImage.ROWS, 77}) {
                 HostileFileSystem disk = new HostileFileSystem();
@@ -115,11 +115,11 @@ class IndexImageTest {
                     putMany(store, 20, "v");
                 }
                 try (SegmentLog log = log(disk, "/store")) {
-                    log.replay((place, record) -> {});
+                    log.replay((address, record) -> {});
                     ImageWriter writer = log.beginImage(-1);
-                    byte[] nonsense = new byte[size];
-                    new Random(size + kind).nextBytes(nonsense);
-                    writer.write(kind, ByteBuffer.wrap(nonsense));
+                    byte[] garbage = new byte[size];
+                    new Random(size + kind).nextBytes(garbage);
+                    writer.write(kind, ByteBuffer.wrap(garbage));
                     writer.finish();
                 }
                 try (MvccStore store = MvccStore.open(log(disk, "/store"))) {
@@ -130,55 +130,55 @@ class IndexImageTest {
     }
 
     @Test
-    void imageOfAnotherStoreIsLeftAlone() throws IOException {
+    void snapshot_of_another_store_is_ignored() throws IOException {
         try (MvccStore other = MvccStore.open(
                 SegmentLog.open(new SegmentLog.Options(files, Path.of("/other"), 4096, 8, Runnable::run)))) {
             putMany(other, 20, "other");
-            writeImage(other);
+            writeSnapshot(other);
         }
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 10, "mine");
         }
-        files.rename(Path.of("/other/data-00000001/index"), IMAGE);
+        files.rename(Path.of("/other/data-00000001/index"), SNAPSHOT);
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             assertThat(range(store, all())).hasSize(10).first().isEqualTo("000000=mine");
         }
     }
 
     @Test
-    void imageOfACopyThatHasGrownApartIsLeftAlone() throws IOException {
+    void snapshot_of_a_diverged_copy_is_ignored() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 10, "common");
         }
         HostileFileSystem copy = files.copy();
         try (MvccStore store = MvccStore.open(log(copy, "/store"))) {
             put(store, "000003", "theirs");
-            writeImage(store);
+            writeSnapshot(store);
         }
         List<String> state;
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
-            put(store, "000004", "mine!!"); // as long, so that the frames end where those of the copy do
+            put(store, "000004", "mine!!"); // same length, so that the frames end at the same offsets as in the copy
             state = range(store, all());
         }
-        files.open(IMAGE, OpenMode.CREATE_NEW).write(ByteBuffer.wrap(copy.content(IMAGE)), 0);
+        files.open(SNAPSHOT, OpenMode.CREATE_NEW).write(ByteBuffer.wrap(copy.content(SNAPSHOT)), 0);
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             assertThat(range(store, all())).isEqualTo(state).contains("000003=common", "000004=mine!!");
         }
     }
 
     @Test
-    void longHistoriesAndLongKeysComeBack() throws IOException {
-        int changes = 2 * IndexImage.PIECE_PAIRS + IndexImage.INLINE_PAIRS + 5;
+    void long_histories_and_long_keys_are_restored() throws IOException {
+        int changes = 2 * IndexImage.CHUNK_PAIRS + IndexImage.INLINE_PAIRS + 5;
         String longKey = "k".repeat(5000);
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             for (int i = 0; i < changes; i++) {
                 put(store, "hot", "v" + i);
             }
             put(store, longKey, "long");
-            writeImage(store);
+            writeSnapshot(store);
         }
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
-            for (int i : new int[] {0, 1, IndexImage.INLINE_PAIRS, IndexImage.PIECE_PAIRS + 20, changes - 1}) {
+            for (int i : new int[] {0, 1, IndexImage.INLINE_PAIRS, IndexImage.CHUNK_PAIRS + 20, changes - 1}) {
                 assertThat(range(store, RangeQuery.of(bytes("hot")).atRevision(2 + i)))
                         .containsExactly("hot=v" + i);
             }
@@ -187,16 +187,16 @@ class IndexImageTest {
     }
 
     @Test
-    void whatAPageGainsAfterOneImageIsInTheNext() throws IOException {
+    void page_updates_after_one_snapshot_are_in_the_next() throws IOException {
         String longKey = "000150" + "k".repeat(5000);
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
-            putMany(store, 300, "v1"); // nothing that a page could not hold by itself
-            writeImage(store);
+            putMany(store, 300, "v1"); // no histories or long keys yet
+            writeSnapshot(store);
         }
         for (String key : List.of("000100", longKey, "000299")) {
             try (MvccStore store = MvccStore.open(log(files, "/store"))) {
                 put(store, key, "v2");
-                writeImage(store);
+                writeSnapshot(store);
             }
         }
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
@@ -209,7 +209,7 @@ class IndexImageTest {
     }
 
     @Test
-    void aKeyIsFoundAmongManyPagesWhateverItsLength() throws IOException {
+    void keys_of_any_length_are_found_after_loading_many_pages() throws IOException {
         for (int width : new int[] {6, 24, 25, 80}) {
             HostileFileSystem disk = new HostileFileSystem();
             String form = "%0" + width + "d";
@@ -220,7 +220,7 @@ class IndexImageTest {
                 }
                 txn.end();
                 commit(store);
-                writeImage(store);
+                writeSnapshot(store);
             }
             try (MvccStore store = MvccStore.open(log(disk, "/store"))) {
                 for (int i = 0; i < 20_000; i += 7) {
@@ -238,7 +238,7 @@ class IndexImageTest {
     }
 
     @Test
-    void whatIsWrittenWhileTheImageIsMadeIsNeitherLostNorTakenTwice() throws IOException {
+    void writes_during_a_snapshot_are_applied_exactly_once() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 60_000, "v");
             boolean more = store.compaction().imageStep();
@@ -249,7 +249,7 @@ class IndexImageTest {
             assertThat(range(store, RangeQuery.of(bytes("000000")))).containsExactly("000000=new0");
         }
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
-            KvView first = StoreSteps.get(store, "000000");
+            KvView first = StoreTestUtil.get(store, "000000");
             assertThat(first.version()).isEqualTo(2);
             assertThat(store.keyCount()).isEqualTo(60_000);
             assertThat(range(store, RangeQuery.of(bytes("000000")).atRevision(2)))
@@ -258,7 +258,7 @@ class IndexImageTest {
     }
 
     @Test
-    void keysThatSplitPagesWhileTheImageIsMadeAreAllFound() throws IOException {
+    void page_splits_during_a_snapshot_lose_no_keys() throws IOException {
         int keys = 60_000;
         int added = 0;
         HostileFileSystem killed;
@@ -269,13 +269,14 @@ class IndexImageTest {
                     put(store, "%06d+%d".formatted(added * 7L % keys, added), "w" + added);
                 }
             }
-            killed = files.copy(); // the end would write another image
+            killed = files.copy(); // closing would write another snapshot
         }
         assertThat(added).isPositive();
         try (MvccStore store = MvccStore.open(log(killed, "/store"))) {
             assertThat(store.keyCount()).isEqualTo(keys + added);
             for (int i = 0; i < keys; i++) {
-                assertThat(StoreSteps.get(store, "%06d".formatted(i)).version()).isEqualTo(1);
+                assertThat(StoreTestUtil.get(store, "%06d".formatted(i)).version())
+                        .isEqualTo(1);
             }
             for (int i = 0; i < added; i++) {
                 String key = "%06d+%d".formatted(i * 7L % keys, i);
@@ -285,7 +286,7 @@ class IndexImageTest {
     }
 
     @Test
-    void imageWaitsForTheFrameThatHoldsWhatItHasCopied() throws IOException {
+    void snapshot_waits_until_the_changes_it_copied_are_committed() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             put(store, "a", "1");
             WriteTxn open = store.begin();
@@ -293,16 +294,16 @@ class IndexImageTest {
             for (int i = 0; i < 10; i++) {
                 assertThat(store.compaction().imageStep()).isTrue();
             }
-            assertThat(files.exists(IMAGE)).isFalse();
+            assertThat(files.exists(SNAPSHOT)).isFalse();
             open.end();
             commit(store);
             assertThat(store.compaction().imageStep()).isFalse();
-            assertThat(files.exists(IMAGE)).isTrue();
+            assertThat(files.exists(SNAPSHOT)).isTrue();
         }
     }
 
     @Test
-    void nothingIsForgottenWhileAnImageIsWritten() throws IOException {
+    void compaction_pauses_during_a_snapshot() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             for (int i = 0; i < 100; i++) {
                 put(store, "key", "v" + i);
@@ -313,26 +314,26 @@ class IndexImageTest {
             assertThat(store.compaction().forgetStep(Long.MAX_VALUE)).isTrue();
             assertThat(store.compaction().packStep(false)).isTrue();
             assertThat(store.compaction().forgottenRevision()).isEqualTo(-1);
-            writeImage(store);
+            writeSnapshot(store);
             assertThat(compactAll(store)).isEqualTo(store.compactedRevision());
         }
     }
 
     @Test
-    void checkpointTakesTheImageAlong() throws IOException {
+    void checkpoint_includes_the_snapshot() throws IOException {
         Path copy = Path.of("/copy");
         files.createDirectories(copy);
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 300, "v");
-            writeImage(store);
+            writeSnapshot(store);
             store.cut();
             store.checkpoint(copy);
         }
         SegmentLog.restore(options(files, "/restored"), copy);
         try (SegmentLog log = log(files, "/restored");
-                ImageReader image = image(log)) {
-            log.replay((place, record) -> assertThat(record.type().isChange()).isFalse());
-            assertThat(image.next()).isNotNull();
+                ImageReader snapshot = snapshot(log)) {
+            log.replay((address, record) -> assertThat(record.type().isChange()).isFalse());
+            assertThat(snapshot.next()).isNotNull();
         }
         try (MvccStore store = MvccStore.open(log(files, "/restored"))) {
             assertThat(store.keyCount()).isEqualTo(300);
@@ -340,35 +341,35 @@ class IndexImageTest {
     }
 
     @Test
-    void failedImageLeavesTheOneBeforeAndCanBeTriedAgain() throws IOException {
+    void failed_snapshot_keeps_the_previous_one_and_can_be_retried() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 100, "v");
-            writeImage(store);
-            byte[] before = files.content(IMAGE);
+            writeSnapshot(store);
+            byte[] before = files.content(SNAPSHOT);
             putMany(store, 200, "w");
             files.setFreeBytes(10);
-            org.assertj.core.api.Assertions.assertThatThrownBy(() -> writeImage(store))
+            org.assertj.core.api.Assertions.assertThatThrownBy(() -> writeSnapshot(store))
                     .isInstanceOf(IOException.class)
                     .hasMessageContaining("No space left on device");
-            assertThat(files.content(IMAGE)).isEqualTo(before);
+            assertThat(files.content(SNAPSHOT)).isEqualTo(before);
             assertThat(files.list(DATA)).noneMatch(name -> name.endsWith(".tmp"));
             files.setFreeBytes(Long.MAX_VALUE);
-            writeImage(store);
-            assertThat(files.content(IMAGE)).isNotEqualTo(before);
+            writeSnapshot(store);
+            assertThat(files.content(SNAPSHOT)).isNotEqualTo(before);
         }
     }
 
     @Test
-    void replayWithoutAnImageShowsEverything() throws IOException {
+    void replay_without_a_snapshot_visits_every_record() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 10, "v");
         }
         try (SegmentLog log = log(files, "/store")) {
             RecordStore records = log;
-            int[] shown = {0};
-            records.replay((place, record) -> shown[0]++);
+            int[] replayed = {0};
+            records.replay((address, record) -> replayed[0]++);
             assertThat(records.image()).isNull();
-            assertThat(shown[0]).isEqualTo(10);
+            assertThat(replayed[0]).isEqualTo(10);
         }
     }
 }

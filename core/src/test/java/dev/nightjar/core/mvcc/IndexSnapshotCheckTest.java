@@ -4,15 +4,15 @@
  */
 package dev.nightjar.core.mvcc;
 
-import static dev.nightjar.core.mvcc.CheckedStore.IMAGE;
+import static dev.nightjar.core.mvcc.CheckedStore.SNAPSHOT;
+import static dev.nightjar.core.mvcc.CheckedStore.corruptions;
 import static dev.nightjar.core.mvcc.CheckedStore.createStore;
-import static dev.nightjar.core.mvcc.CheckedStore.damages;
-import static dev.nightjar.core.mvcc.CheckedStore.writeImage;
-import static dev.nightjar.core.mvcc.StoreSteps.bytes;
-import static dev.nightjar.core.mvcc.StoreSteps.commit;
-import static dev.nightjar.core.mvcc.StoreSteps.log;
-import static dev.nightjar.core.mvcc.StoreSteps.put;
-import static dev.nightjar.core.mvcc.StoreSteps.putMany;
+import static dev.nightjar.core.mvcc.CheckedStore.writeSnapshot;
+import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
+import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
+import static dev.nightjar.core.mvcc.StoreTestUtil.log;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
+import static dev.nightjar.core.mvcc.StoreTestUtil.putMany;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.mvcc.offline.IndexComparison;
@@ -21,38 +21,38 @@ import java.io.IOException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** An image of the index that is damaged, or says other than the log. */
+/** Offline checks of an index snapshot that is corrupt or disagrees with the log. */
 @Tag("full")
-class StoreCheckImageTest {
+class IndexSnapshotCheckTest {
 
     private final HostileFileSystem files = new HostileFileSystem();
 
     @Test
-    void aFlippedByteOfTheImageIsDamage() throws IOException {
+    void bit_flip_in_the_snapshot_is_corruption() throws IOException {
         createStore(files);
-        int size = files.content(IMAGE).length;
+        int size = files.content(SNAPSHOT).length;
         for (int offset = 0; offset < size; offset += 5) {
             HostileFileSystem damaged = files.copy();
-            // Bytes 12 to 15 of the file mean nothing.
+            // Bytes 12 to 15 of the file are padding.
             if (offset < 12 || offset >= 16) {
-                damaged.flip(IMAGE, offset, 0x20);
-                assertThat(damages(damaged))
+                damaged.flip(SNAPSHOT, offset, 0x20);
+                assertThat(corruptions(damaged))
                         .as("offset %d", offset)
                         .singleElement()
-                        .matches(finding -> finding.file().equals(IMAGE.toString()));
+                        .matches(finding -> finding.file().equals(SNAPSHOT.toString()));
             }
         }
     }
 
     @Test
-    void anImageOfAnOlderVersionIsNoDamage() throws IOException {
+    void snapshot_in_an_older_format_is_not_corruption() throws IOException {
         createStore(files);
-        files.flip(IMAGE, 8, files.content(IMAGE)[8] ^ 1); // now the first version
-        assertThat(damages(files)).isEmpty();
+        files.flip(SNAPSHOT, 8, files.content(SNAPSHOT)[8] ^ 1); // sets the format version to 1
+        assertThat(corruptions(files)).isEmpty();
     }
 
     @Test
-    void anImageThatSaysOtherThanTheLogIsDamage() throws IOException {
+    void snapshot_that_disagrees_with_the_log_is_corruption() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 40, "v");
             put(store, "000003", "w");
@@ -61,39 +61,39 @@ class StoreCheckImageTest {
             int page = path.descend(index.root(), bytes("000003"));
             int slot = index.pages().find(page, bytes("000003"));
             index.pages().setVersion(page, slot, 9);
-            writeImage(store);
+            writeSnapshot(store);
         }
-        assertThat(damages(files))
+        assertThat(corruptions(files))
                 .singleElement()
-                .matches(finding -> finding.file().equals(IMAGE.toString())
+                .matches(finding -> finding.file().equals(SNAPSHOT.toString())
                         && finding.what().contains("\"000003\"")
                         && finding.what().contains("version 9"));
     }
 
     @Test
-    void keysAndRowsThatOnlyOneSideHasAreNamedUpToALimit() throws IOException {
+    void extra_keys_are_reported_up_to_a_limit() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             put(store, "known", "v");
             KeyIndex index = store.state().index();
-            for (int i = 0; i < 2 * IndexComparison.MOST_DIFFERENCES; i++) {
+            for (int i = 0; i < 2 * IndexComparison.MAX_DIFFERENCES; i++) {
                 index.put(bytes("z" + i), 2, index.find(bytes("known"), 2));
             }
-            writeImage(store);
+            writeSnapshot(store);
         }
-        assertThat(damages(files))
-                .hasSize(IndexComparison.MOST_DIFFERENCES)
+        assertThat(corruptions(files))
+                .hasSize(IndexComparison.MAX_DIFFERENCES)
                 .allMatch(finding -> finding.what().contains("which the log has not"));
     }
 
     @Test
-    void rowsThatTheImageLacksAreNamed() throws IOException {
+    void missing_rows_are_reported() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             store.putRow(3, bytes("id"), bytes("body"));
             commit(store);
             store.state().rows().remove(3, bytes("id"));
-            writeImage(store);
+            writeSnapshot(store);
         }
-        assertThat(damages(files))
+        assertThat(corruptions(files))
                 .singleElement()
                 .matches(finding -> finding.what().contains("0 rows, the log 1"));
     }

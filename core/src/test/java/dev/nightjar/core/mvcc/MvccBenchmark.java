@@ -20,10 +20,10 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
 /**
- * Measures the store: CPU time of the calling thread, so that a busy machine does not matter much. Not a test; run it
- * by hand: {@code java -cp … dev.nightjar.core.mvcc.MvccMeasure <empty directory> [keys]}.
+ * A manual benchmark of the store. It reports thread CPU time, which is insensitive to other load. Run
+ * {@code java -cp … dev.nightjar.core.mvcc.MvccBenchmark <empty directory> [keys]}.
  */
-final class MvccMeasure {
+final class MvccBenchmark {
 
     private static final byte[] ALL = {0};
     private static final int BATCH = 64;
@@ -35,7 +35,7 @@ final class MvccMeasure {
     private final ExecutorService background = Executors.newSingleThreadExecutor();
     private long sum;
 
-    private MvccMeasure(PrintStream out, Path directory, int keys) {
+    private MvccBenchmark(PrintStream out, Path directory, int keys) {
         this.out = out;
         this.directory = directory;
         this.keys = keys;
@@ -45,13 +45,13 @@ final class MvccMeasure {
     public static void main(String[] arguments) throws IOException {
         Path directory = Path.of(arguments[0]);
         int keys = arguments.length > 1 ? Integer.parseInt(arguments[1]) : 1_000_000;
-        MvccMeasure measure = new MvccMeasure(System.out, directory, keys);
-        try (measure.background) {
-            measure.run();
+        MvccBenchmark benchmark = new MvccBenchmark(System.out, directory, keys);
+        try (benchmark.background) {
+            benchmark.run();
         }
     }
 
-    /** Visits all numbers below {@link #keys} in a scattered order. */
+    /** Returns the i-th key of a pseudo-random permutation. */
     private byte[] key(int i) {
         long scattered = i * 2_654_435_761L % keys;
         return "/registry/pods/ns-%04d/app-%010d-x7f3a"
@@ -61,7 +61,7 @@ final class MvccMeasure {
 
     private void run() throws IOException {
         MvccStore store = open();
-        // Twice, so that the second time runs compiled code.
+        // The first round warms up the JIT.
         for (int round = 0; round < 2; round++) {
             puts(store, round);
         }
@@ -148,7 +148,7 @@ final class MvccMeasure {
             });
             ranges(store, "range of 500, us per key", 500, 0);
             ranges(store, "range of 10k, us per key", 10_000, 0);
-            recordsAlone(store, "copy of 10k known records, us per key");
+            copyBaseline(store, "copy of 10k known records, us per key");
             ranges(store, "range of 10k, old revision, us per key", 10_000, old);
             report("count of all, newest, us", 1_000L * 1000, () -> {
                 for (int i = 0; i < 1000; i++) {
@@ -165,10 +165,10 @@ final class MvccMeasure {
         }
     }
 
-    /** As the server answers them: measured, then copied piece by piece. */
+    /** Reads ranges as the server does: through a cursor, in chunks. */
     private void ranges(MvccStore store, String name, int limit, long revision) throws IOException {
         int total = 1_000_000;
-        ByteBuffer piece = ByteBuffer.allocateDirect(64 * 1024);
+        ByteBuffer chunk = ByteBuffer.allocateDirect(64 * 1024);
         Random random = new Random(3);
         report(name, 1_000L * total, () -> {
             for (long seen = 0; seen < total; ) {
@@ -177,8 +177,8 @@ final class MvccMeasure {
                         .atRevision(revision);
                 try (RangeCursor cursor = store.cursor(query, ResponseBudget.UNLIMITED)) {
                     while (!cursor.isDone()) {
-                        cursor.copy(piece.clear());
-                        sum += piece.get(0);
+                        cursor.copy(chunk.clear());
+                        sum += chunk.get(0);
                     }
                     seen += cursor.keys();
                 }
@@ -186,8 +186,8 @@ final class MvccMeasure {
         });
     }
 
-    /** The yardstick of a range on this machine: its records, copied from where they are known to lie. */
-    private void recordsAlone(MvccStore store, String name) throws IOException {
+    /** The baseline for ranges: copies records whose addresses are already known. */
+    private void copyBaseline(MvccStore store, String name) throws IOException {
         int total = 1_000_000;
         byte[] copy = new byte[1024];
         Random random = new Random(3);

@@ -13,10 +13,10 @@ import java.util.List;
 import java.util.Queue;
 import org.junit.jupiter.api.Test;
 
-class SlabMakerTest {
+class SlabAllocatorTest {
     private static final int BYTES = 8192;
 
-    private final SlabMaker maker = new SlabMaker(BYTES, 4096);
+    private final SlabAllocator allocator = new SlabAllocator(BYTES, 4096);
     private final Queue<Runnable> tasks = new ArrayDeque<>();
 
     private void runTasks() {
@@ -26,14 +26,14 @@ class SlabMakerTest {
     }
 
     @Test
-    void slabs_are_distinct_and_zero_whoever_made_them() {
-        maker.makeAhead(tasks::add);
+    void slabs_are_distinct_aligned_and_zeroed() {
+        allocator.startPreallocation(tasks::add);
         List<MemorySegment> slabs = new ArrayList<>();
-        for (int i = 0; i < 3 * SlabMaker.MOST_AHEAD; i++) {
+        for (int i = 0; i < 3 * SlabAllocator.MAX_PREALLOCATED; i++) {
             if (i % 3 == 0) {
                 runTasks();
             }
-            MemorySegment slab = maker.next();
+            MemorySegment slab = allocator.next();
             assertThat(slab.byteSize()).isEqualTo(BYTES);
             assertThat(slab.address() % 4096).isZero();
             assertThat(slab.mismatch(MemorySegment.ofArray(new byte[BYTES]))).isEqualTo(-1);
@@ -44,30 +44,30 @@ class SlabMakerTest {
             assertThat(slabs.get(i).get(java.lang.foreign.ValueLayout.JAVA_BYTE, BYTES - 1))
                     .isEqualTo((byte) i);
         }
-        maker.close();
+        allocator.close();
     }
 
     @Test
-    void only_a_few_are_made_ahead_and_none_once_it_is_over() {
-        maker.makeAhead(tasks::add);
+    void preallocation_is_bounded_and_can_be_stopped() {
+        allocator.startPreallocation(tasks::add);
         runTasks();
-        assertThat(maker.countAhead()).isEqualTo(SlabMaker.MOST_AHEAD);
-        maker.makeAhead(tasks::add);
+        assertThat(allocator.preallocatedCount()).isEqualTo(SlabAllocator.MAX_PREALLOCATED);
+        allocator.startPreallocation(tasks::add);
         runTasks();
-        assertThat(maker.countAhead()).isEqualTo(SlabMaker.MOST_AHEAD);
+        assertThat(allocator.preallocatedCount()).isEqualTo(SlabAllocator.MAX_PREALLOCATED);
 
-        maker.next();
-        maker.stopAhead();
+        allocator.next();
+        allocator.stopPreallocation();
         runTasks();
-        assertThat(maker.countAhead()).isEqualTo(SlabMaker.MOST_AHEAD - 1);
-        maker.close();
+        assertThat(allocator.preallocatedCount()).isEqualTo(SlabAllocator.MAX_PREALLOCATED - 1);
+        allocator.close();
     }
 
     @Test
-    void a_helper_that_comes_late_does_no_harm() {
-        maker.makeAhead(tasks::add);
-        maker.close();
+    void preallocation_task_after_close_does_nothing() {
+        allocator.startPreallocation(tasks::add);
+        allocator.close();
         runTasks();
-        assertThat(maker.countAhead()).isZero();
+        assertThat(allocator.preallocatedCount()).isZero();
     }
 }
