@@ -37,7 +37,7 @@ public final class Change {
 
     private final long previousAddress;
     /** Identifies the files that {@link #previousAddress} points into; null if the change is not from a store. */
-    private final @Nullable StoreState origin;
+    private final ReadScope.@Nullable Factory origin;
 
     private volatile byte @Nullable [] previousKeyValue;
 
@@ -58,7 +58,7 @@ public final class Change {
             byte[] key,
             byte[] keyValue,
             long previousAddress,
-            @Nullable StoreState origin) {
+            ReadScope.@Nullable Factory origin) {
         this.origin = origin;
         this.revision = revision;
         this.isDelete = isDelete;
@@ -73,7 +73,7 @@ public final class Change {
     /** Creates a change that is read from history. */
     Change(StoredRecord stored, ReadScope scope) {
         this.scope = scope;
-        origin = scope.state();
+        origin = scope.factory();
         revision = stored.revision();
         isDelete = stored.type() == RecordType.TOMBSTONE;
         key = stored.key();
@@ -147,14 +147,16 @@ public final class Change {
         return previousAddress;
     }
 
+    /** Opens a scope on the files that the change was written to; returns null if they have been freed. */
     @Nullable
-    StoreState origin() {
-        return origin;
+    ReadScope tryOpenOrigin() {
+        return Objects.requireNonNull(origin).tryOpen();
     }
 
+    /** Returns the record that this change replaced, or null. The scope may be of newer files than the change. */
     @Nullable
-    ReadScope scope() {
-        return scope;
+    StoredRecord findPrevious(ReadScope lookup) {
+        return lookup.find(key, revision - 1, origin == lookup.factory() ? previousAddress : 0);
     }
 
     /** Returns the previous KeyValue if it has been cached, otherwise null. */
@@ -180,7 +182,7 @@ public final class Change {
          * event loop that encodes it does not wait for the disk.
          */
         public void add(Change change) {
-            ReadScope scan = change.scope();
+            ReadScope scan = change.scope;
             if (change.keyValueBytes() > PAGE_BYTES) {
                 change.load();
             } else if (scan != null && scan != lastScan) {

@@ -4,12 +4,17 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.index.IndexCompaction;
+import dev.nightjar.core.mvcc.index.IndexSnapshot;
+import dev.nightjar.core.mvcc.index.KeyIndex;
+import dev.nightjar.core.storage.ImageWriter;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.core.storage.StoredRecord;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,12 +41,14 @@ public final class Compaction implements RecordStore.Owner {
     /** A snapshot is written on close only if startup would otherwise replay at least this much. */
     static final long MIN_REPLAY_BYTES_FOR_FINAL_SNAPSHOT = 1 << 20;
 
-    private final StoreState store;
+    private final KeyIndex index;
+    private final PublishedState published;
+    private final Function<ImageWriter, IndexSnapshot.Writer> snapshotWriters;
     private final RecordStore records;
     private final AtomicLong bytesInUse;
     private final CompactionHashes hashes;
     private @Nullable IndexCompaction indexCompaction;
-    private @Nullable IndexImage snapshot;
+    private IndexSnapshot.@Nullable Writer snapshot;
 
     /** Whether a snapshot has been requested but must wait until all dropped addresses are released. */
     private boolean snapshotPending;
@@ -54,8 +61,16 @@ public final class Compaction implements RecordStore.Owner {
     private volatile long forgottenRevision = -1;
     private final AtomicLong droppedRecords = new AtomicLong();
 
-    Compaction(StoreState store, RecordStore records, AtomicLong bytesInUse, CompactionHashes hashes) {
-        this.store = store;
+    Compaction(
+            RecordStore records,
+            KeyIndex index,
+            PublishedState published,
+            AtomicLong bytesInUse,
+            CompactionHashes hashes,
+            Function<ImageWriter, IndexSnapshot.Writer> snapshotWriters) {
+        this.index = index;
+        this.published = published;
+        this.snapshotWriters = snapshotWriters;
         this.records = records;
         this.bytesInUse = bytesInUse;
         this.hashes = hashes;
@@ -82,16 +97,11 @@ public final class Compaction implements RecordStore.Owner {
      * @param loadedRevision the revision up to which the loaded index is already compacted
      */
     synchronized void compactIndexAtStartup(long loadedRevision) {
-        if (loadedRevision >= store.compactedRevision()) {
-            forgottenRevision = loadedRevision;
-            return;
+        long target = published.compactedRevision();
+        if (loadedRevision < target) {
+            IndexCompaction.compactAll(index, target, this::release);
         }
-        IndexCompaction all = new IndexCompaction(store.index(), store.compactedRevision());
-        while (!all.isDone()) {
-            all.step();
-            release(all.dropped());
-        }
-        forgottenRevision = all.revision();
+        forgottenRevision = Math.max(loadedRevision, target);
     }
 
     /**
@@ -128,19 +138,21 @@ public final class Compaction implements RecordStore.Owner {
             forgottenRevision = current.revision();
             indexCompaction = null;
         }
-        return indexCompaction != null || forgottenRevision < store.pins().lowest(store.compactedRevision());
+        return indexCompaction != null || forgottenRevision < published.compactionLimit();
     }
 
     /** Runs one step under the write lock, releases the dropped records and returns their number. */
     private int compactPage(IndexCompaction compaction) {
-        long stamp = store.lock().writeLock();
+        long stamp = index.lock().writeLock();
         try {
             compaction.step();
         } finally {
-            store.lock().unlockWrite(stamp);
+            index.lock().unlockWrite(stamp);
         }
         long[] dropped = compaction.dropped();
-        release(dropped);
+        for (long address : dropped) {
+            release(address);
+        }
         droppedRecords.addAndGet(dropped.length);
         return dropped.length;
     }
@@ -156,12 +168,12 @@ public final class Compaction implements RecordStore.Owner {
 
     private @Nullable IndexCompaction beginIndexCompaction() {
         long target;
-        long stamp = store.lock().writeLock();
+        long stamp = index.lock().writeLock();
         try {
             // The write lock ensures that no read is between choosing its revision and pinning it.
-            target = store.pins().lowest(store.compactedRevision());
+            target = published.compactionLimit();
         } finally {
-            store.lock().unlockWrite(stamp);
+            index.lock().unlockWrite(stamp);
         }
         if (target <= forgottenRevision) {
             return null;
@@ -172,13 +184,11 @@ public final class Compaction implements RecordStore.Owner {
         } catch (IOException e) {
             throw new StoreFailedException("sync", e);
         }
-        return new IndexCompaction(store.index(), target);
+        return new IndexCompaction(index, target);
     }
 
-    private void release(long[] addresses) {
-        for (long address : addresses) {
-            bytesInUse.addAndGet(-records.release(address));
-        }
+    private void release(long address) {
+        bytesInUse.addAndGet(-records.release(address));
     }
 
     /**
@@ -214,7 +224,7 @@ public final class Compaction implements RecordStore.Owner {
      * @throws IOException if the file cannot be written; no data is lost and the snapshot can be retried
      */
     public synchronized boolean imageStep() throws IOException {
-        IndexImage current = snapshot;
+        IndexSnapshot.Writer current = snapshot;
         if (current == null) {
             if (replaced || records.isPacking()) {
                 return false;
@@ -223,7 +233,7 @@ public final class Compaction implements RecordStore.Owner {
             if (snapshotPending) {
                 return true;
             }
-            snapshot = new IndexImage(store, records.beginImage(forgottenRevision));
+            snapshot = snapshotWriters.apply(records.beginImage(forgottenRevision));
             return true;
         }
         boolean more = false;
@@ -254,13 +264,13 @@ public final class Compaction implements RecordStore.Owner {
                     more = imageStep();
                 }
             } catch (IOException e) {
-                LOG.warn("the index image could not be written, so the next start takes longer: {}", e.getMessage());
+                LOG.warn("failed to write the index snapshot; the next startup will be slower: {}", e.getMessage());
             }
         }
     }
 
     synchronized void abortSnapshot() throws IOException {
-        IndexImage current = snapshot;
+        IndexSnapshot.Writer current = snapshot;
         snapshot = null;
         snapshotPending = false;
         if (current != null) {
@@ -271,12 +281,12 @@ public final class Compaction implements RecordStore.Owner {
     /**
      * Atomically makes the successor's files the ones that the next startup opens, and stops all work on this state.
      */
-    synchronized void replaceWith(StoreState successor) throws IOException {
+    synchronized void replaceWith(Compaction successor) throws IOException {
         abortSnapshot();
-        records.replaceBy(successor.records());
+        records.replaceBy(successor.records);
         replaced = true;
         hashes.endHash();
-        successor.compaction().droppedRecords.addAndGet(droppedRecords.get()); // the counter is monotonic
+        successor.droppedRecords.addAndGet(droppedRecords.get()); // the counter is monotonic
     }
 
     // ---- segment merge callbacks
@@ -298,22 +308,22 @@ public final class Compaction implements RecordStore.Owner {
             return true;
         }
         byte[] key = change.key();
-        long stamp = store.lock().readLock();
+        long stamp = index.lock().readLock();
         try {
-            return store.index().contains(key, change.revision(), address);
+            return index.contains(key, change.revision(), address);
         } finally {
-            store.lock().unlockRead(stamp);
+            index.lock().unlockRead(stamp);
         }
     }
 
     @Override
     public boolean moved(long oldAddress, long newAddress, StoredRecord change) {
         byte[] key = change.key();
-        long stamp = store.lock().writeLock();
+        long stamp = index.lock().writeLock();
         try {
-            return store.index().relocate(key, change.revision(), oldAddress, newAddress);
+            return index.relocate(key, change.revision(), oldAddress, newAddress);
         } finally {
-            store.lock().unlockWrite(stamp);
+            index.lock().unlockWrite(stamp);
         }
     }
 }

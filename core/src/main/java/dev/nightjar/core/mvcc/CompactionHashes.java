@@ -41,29 +41,31 @@ final class CompactionHashes {
 
     private record Pending(long previousRevision, long revision) {}
 
-    private final StoreState store;
+    private final ReadScope.Factory scopes;
+    private final PublishedState published;
     private final RecordStore records;
     private final long maxBytes;
-    private final ArrayDeque<Pending> asked = new ArrayDeque<>();
+    private final ArrayDeque<Pending> pending = new ArrayDeque<>();
     private final ArrayDeque<KvHash> hashes = new ArrayDeque<>();
 
     // The hash in progress. Maintenance thread only.
     private @Nullable Pending hashing;
-    private @Nullable HashWalk hasher;
+    private KvHash.@Nullable Hasher hasher;
     private @Nullable ReadScope scope;
 
-    CompactionHashes(StoreState store, RecordStore records, long maxBytes) {
-        this.store = store;
+    CompactionHashes(ReadScope.Factory scopes, PublishedState published, RecordStore records, long maxBytes) {
+        this.scopes = scopes;
+        this.published = published;
         this.records = records;
         this.maxBytes = maxBytes;
     }
 
     /** Queues a compaction that has been accepted but not yet published. */
-    synchronized void asked(long previousRevision, long revision) {
-        if (asked.size() == MAX_PENDING) {
-            asked.removeFirst();
+    synchronized void onCompact(long previousRevision, long revision) {
+        if (pending.size() == MAX_PENDING) {
+            pending.removeFirst();
         }
-        asked.addLast(new Pending(previousRevision, revision));
+        pending.addLast(new Pending(previousRevision, revision));
     }
 
     /** Returns the hash of a compaction, or null if it is not stored. */
@@ -89,7 +91,7 @@ final class CompactionHashes {
      * @return true if the hash is incomplete, in which case the index must not be compacted yet
      */
     boolean step(long finishedRevision, long maxRecords) {
-        HashWalk current = hasher;
+        KvHash.Hasher current = hasher;
         if (current == null) {
             hashing = poll(finishedRevision);
             current = hashing == null ? null : begin(hashing);
@@ -101,7 +103,7 @@ final class CompactionHashes {
         if (current.step(Math.max(MIN_STEP_RECORDS, maxRecords))) {
             return true;
         }
-        store0(new KvHash(current.value(), hashing.previousRevision(), hashing.revision()));
+        add(new KvHash(current.value(), hashing.previousRevision(), hashing.revision()));
         endHash();
         return false;
     }
@@ -118,10 +120,10 @@ final class CompactionHashes {
 
     /** Dequeues the published compaction that directly follows the given revision; returns null if there is none. */
     private synchronized @Nullable Pending poll(long finishedRevision) {
-        long published = store.compactedRevision();
-        for (Iterator<Pending> each = asked.iterator(); each.hasNext(); ) {
+        long compacted = published.compactedRevision();
+        for (Iterator<Pending> each = pending.iterator(); each.hasNext(); ) {
             Pending next = each.next();
-            if (next.revision() > published || next.previousRevision() > finishedRevision) {
+            if (next.revision() > compacted || next.previousRevision() > finishedRevision) {
                 return null;
             }
             each.remove();
@@ -132,24 +134,24 @@ final class CompactionHashes {
         return null;
     }
 
-    private @Nullable HashWalk begin(Pending compaction) {
+    private KvHash.@Nullable Hasher begin(Pending compaction) {
         if (records.sizeBytes() > maxBytes) {
             return null;
         }
-        scope = ReadScope.open(store);
-        RecordStore.Snapshot log = scope.snapshot();
+        scope = scopes.open();
+        RecordStore.Snapshot log = scope.log();
         // As in etcd: if this compaction keeps nothing, the records that the previous one kept are still hashed.
         boolean keepsAny =
                 log.cursor(compaction.revision(), compaction.revision()).next() != null
-                        || KvHash.anyKeyExists(store, compaction.revision());
-        return new HashWalk(
-                store,
+                        || KvHash.anyKeyExists(scope, compaction.revision());
+        return new KvHash.Hasher(
+                scope,
                 log.cursor(0, compaction.revision()),
                 compaction.previousRevision(),
                 keepsAny ? compaction.revision() : compaction.previousRevision());
     }
 
-    private synchronized void store0(KvHash hash) {
+    private synchronized void add(KvHash hash) {
         if (hashes.size() == MAX_HASHES) {
             hashes.removeFirst();
         }

@@ -4,6 +4,9 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.index.ChangeWord;
+import dev.nightjar.core.mvcc.index.KeyIndex;
+import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.RecordType;
 import dev.nightjar.core.storage.StoredRecord;
 import dev.nightjar.core.storage.Varint;
@@ -11,6 +14,9 @@ import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.zip.Checksum;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,7 +47,7 @@ public final class EtcdRecord {
     private final long valueStart;
     private final long end;
 
-    EtcdRecord(StoredRecord change) {
+    private EtcdRecord(StoredRecord change) {
         record = change;
         revision = change.revision();
         sub = change.sub();
@@ -55,7 +61,7 @@ public final class EtcdRecord {
     }
 
     /** Creates the empty put that etcd writes when a restore raises the revision. */
-    EtcdRecord(long raisedRevision) {
+    private EtcdRecord(long raisedRevision) {
         record = null;
         revision = raisedRevision;
         sub = 0;
@@ -110,17 +116,21 @@ public final class EtcdRecord {
         return at + to - from;
     }
 
-    /** Shows the parts of the value in their order. */
-    void showValue(Parts parts) {
-        parts.part(memory, start, leaseStart);
-        parts.part(memory, valueStart, end);
-        parts.part(memory, leaseStart, valueStart);
+    /** Adds the bucket key and value to a checksum, copying through {@code buffer}. */
+    void updateChecksum(Checksum checksum, byte[] buffer) {
+        checksum.update(key());
+        updateChecksum(checksum, buffer, start, leaseStart);
+        updateChecksum(checksum, buffer, valueStart, end);
+        updateChecksum(checksum, buffer, leaseStart, valueStart);
         verify();
     }
 
-    /** Takes a part of a value. */
-    interface Parts {
-        void part(MemorySegment memory, long from, long to);
+    private void updateChecksum(Checksum checksum, byte[] buffer, long from, long to) {
+        for (long offset = from; offset < to; offset += buffer.length) {
+            int length = (int) Math.min(buffer.length, to - offset);
+            MemorySegment.copy(memory, ValueLayout.JAVA_BYTE, offset, buffer, 0, length);
+            checksum.update(buffer, 0, length);
+        }
     }
 
     /**
@@ -160,6 +170,135 @@ public final class EtcdRecord {
                 key[PUT_BYTES] = 't';
             }
             return key;
+        }
+    }
+
+    /**
+     * Iterates over the history that etcd would have after a compaction, regardless of how far our physical compaction
+     * has progressed. Not thread-safe.
+     *
+     * <p>Returns, in revision order, the puts at or below a bound that are still their key's newest change at a given
+     * revision, followed by all changes above the bound.
+     */
+    static final class Scanner {
+
+        /** Ends a batch of large values early. */
+        private static final int MAX_BATCH_BYTES = 64 << 10;
+
+        /** Keys looked up per acquisition of the index's read lock. */
+        static final int MAX_BATCH_RECORDS = 32;
+
+        private final KeyIndex index;
+        private final RecordStore.Cursor changes;
+        private final long bound;
+        private final long visibleAt;
+
+        /** The raised revision if its record is still to be returned, otherwise 0. */
+        private long raisedRevision;
+
+        /** Whether to include deletes at the bound. Hashes omit them, but a watch can start there. */
+        private final boolean includeDeletesAtBound;
+
+        private final List<StoredRecord> candidates = new ArrayList<>(MAX_BATCH_RECORDS);
+        private final List<EtcdRecord> batch = new ArrayList<>(MAX_BATCH_RECORDS + 1);
+        private @Nullable StoredRecord next;
+        private long scannedBytes;
+        private long scannedRecords;
+
+        /**
+         * Creates a scanner.
+         *
+         * @param changes the log from its beginning
+         * @param bound changes at or below this revision are returned only if they are visible at {@code visibleAt}
+         * @param visibleAt must stay readable in the index for the duration of the scan
+         */
+        Scanner(
+                ReadScope scope,
+                RecordStore.Cursor changes,
+                long bound,
+                long visibleAt,
+                boolean includeDeletesAtBound) {
+            this.index = scope.index();
+            this.changes = changes;
+            this.bound = bound;
+            this.visibleAt = visibleAt;
+            this.includeDeletesAtBound = includeDeletesAtBound;
+            this.raisedRevision = scope.raisedRevision();
+            this.next = changes.next();
+        }
+
+        boolean isDone() {
+            return next == null && raisedRevision == 0;
+        }
+
+        long scannedBytes() {
+            return scannedBytes;
+        }
+
+        long scannedRecords() {
+            return scannedRecords;
+        }
+
+        /** Returns the next batch, which may be empty and is valid until the next call. */
+        List<EtcdRecord> next() {
+            candidates.clear();
+            batch.clear();
+            boolean belowBound = next != null && next.revision() <= bound;
+            long endBytes = scannedBytes + MAX_BATCH_BYTES;
+            StoredRecord change = next;
+            while (change != null
+                    && candidates.size() < MAX_BATCH_RECORDS
+                    && scannedBytes < endBytes
+                    && (change.revision() <= bound) == belowBound) {
+                candidates.add(change);
+                scannedBytes += change.totalBytes();
+                scannedRecords++;
+                change = changes.next();
+            }
+            next = change;
+            if (belowBound) {
+                removeSuperseded();
+            }
+            for (StoredRecord record : candidates) {
+                addRaised(record.revision());
+                batch.add(new EtcdRecord(record));
+            }
+            if (change == null) {
+                addRaised(Long.MAX_VALUE);
+            }
+            return batch;
+        }
+
+        private void addRaised(long nextRevision) {
+            if (raisedRevision != 0 && raisedRevision < nextRevision) {
+                batch.add(new EtcdRecord(raisedRevision));
+                raisedRevision = 0;
+            }
+        }
+
+        private void removeSuperseded() {
+            List<byte[]> keys = candidates.stream().map(StoredRecord::key).toList();
+            int count = 0;
+            long stamp = index.lock().readLock();
+            try {
+                for (int i = 0; i < keys.size(); i++) {
+                    StoredRecord change = candidates.get(i);
+                    if (isKept(change, keys.get(i))) {
+                        candidates.set(count++, change);
+                    }
+                }
+            } finally {
+                index.lock().unlockRead(stamp);
+            }
+            candidates.subList(count, candidates.size()).clear();
+        }
+
+        private boolean isKept(StoredRecord change, byte[] key) {
+            if (change.type() == RecordType.TOMBSTONE) {
+                return includeDeletesAtBound && change.revision() == bound;
+            }
+            long newest = index.wordOf(key, visibleAt);
+            return !ChangeWord.isTombstone(newest) && ChangeWord.revision(newest) == change.revision();
         }
     }
 }

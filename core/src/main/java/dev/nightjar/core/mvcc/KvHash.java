@@ -4,83 +4,112 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.index.KeyScan;
 import dev.nightjar.core.storage.RecordStore;
+import java.nio.charset.StandardCharsets;
 import java.util.concurrent.CancellationException;
 import java.util.function.BooleanSupplier;
+import java.util.zip.CRC32C;
 
 /**
- * A digest of the keys and their history, to compare members; the same number that etcd gives for the same history. How
- * far the physical side of compaction has come does not matter.
+ * A hash of the key-value history, used to compare members. It equals etcd's hash of the same history and does not
+ * depend on the progress of physical compaction.
  *
- * <p>Digested is every change up to the revision, but of those up to the compacted revision only puts that are still
- * their key's newest change at the revision. If no key exists there, etcd counts what was visible at the compacted
- * revision instead, and so does this.
+ * <p>The hash covers every change up to the revision. Of the changes up to the compacted revision it covers only puts
+ * that are still visible at the hashed revision, or, if no key exists there, at the compacted revision.
  *
- * @param hash see {@link RecordDigest}
- * @param compactedRevision the compacted revision, -1 if none
- * @param revision the revision that was digested
+ * @param hash CRC-32C of etcd's bucket name, followed by the key and value of each {@link EtcdRecord}
+ * @param compactedRevision the compacted revision, or -1 if there is none
+ * @param revision the revision that was hashed
  */
 public record KvHash(int hash, long compactedRevision, long revision) {
 
-    /** Any thread; takes about as long as reading everything once. */
-    static KvHash of(StoreState store, RangeReader.Source source, long askedRevision, BooleanSupplier canceled) {
+    /** Computes the hash at a revision, or at the published one for 0. Reads the whole history. */
+    static KvHash compute(ReadScope scope, long requestedRevision, BooleanSupplier canceled) {
+        PublishedState published = scope.published();
         RecordStore.Snapshot log;
         long revision;
         long compacted;
-        long stamp = store.lock().readLock();
+        long stamp = scope.index().lock().readLock();
         try {
-            revision = askedRevision == 0 ? source.newestRevision() : askedRevision;
-            compacted = store.compactedRevision();
-            if (revision > source.newestRevision()) {
+            revision = requestedRevision == 0 ? published.revision() : requestedRevision;
+            compacted = published.compactedRevision();
+            if (revision > published.revision()) {
                 throw new FutureRevisionException();
             }
             if (revision > 0 && revision < compacted) {
                 throw new RevisionCompactedException(compacted);
             }
-            log = source.log();
-            store.pins().pin(compacted);
+            log = scope.log();
+            published.pin(compacted);
         } finally {
-            store.lock().unlockRead(stamp);
-        }
-        if (log == null) {
-            throw new IllegalStateException("what was published is in the log");
+            scope.index().lock().unlockRead(stamp);
         }
         long pinned = compacted;
         try {
-            long keptAt = anyKeyExists(store, revision) ? revision : compacted;
-            // From here on compaction may come closer, if it may.
-            store.pins().pin(keptAt);
-            store.pins().unpin(pinned);
-            pinned = keptAt;
-            HashWalk walk = new HashWalk(store, log.cursor(0, revision), compacted, keptAt);
-            while (walk.step(Long.MAX_VALUE)) {
+            long visibleAt = anyKeyExists(scope, revision) ? revision : compacted;
+            // Move the pin forward, so that compaction can proceed up to there.
+            published.pin(visibleAt);
+            published.unpin(pinned);
+            pinned = visibleAt;
+            Hasher hasher = new Hasher(scope, log.cursor(0, revision), compacted, visibleAt);
+            while (hasher.step(Long.MAX_VALUE)) {
                 if (canceled.getAsBoolean()) {
                     throw new CancellationException();
                 }
             }
-            return new KvHash(walk.value(), compacted, revision);
+            return new KvHash(hasher.value(), compacted, revision);
         } finally {
-            store.pins().unpin(pinned);
+            published.unpin(pinned);
         }
     }
 
-    /**
-     * Whether any key exists at a revision that the index has for the length of this. What etcd writes when it raises
-     * the revision counts as one.
-     */
-    static boolean anyKeyExists(StoreState store, long revision) {
-        if (store.rows().raisedRevision() != 0) {
+    /** Returns whether any key exists at a revision. etcd's record of a raised revision counts as a key. */
+    static boolean anyKeyExists(ReadScope scope, long revision) {
+        if (scope.raisedRevision() != 0) {
             return true;
         }
-        KeyScan scan = new KeyScan(new byte[0], null, revision, 1, false);
+        KeyScan scan = new KeyScan(scope.index(), new byte[0], null, revision, 1);
         while (!scan.isDone() && !scan.isFull()) {
-            long stamp = store.lock().readLock();
-            try {
-                scan.readChunk(store.index());
-            } finally {
-                store.lock().unlockRead(stamp);
-            }
+            scan.lockAndReadChunk();
         }
         return scan.isFull();
+    }
+
+    /** Computes a hash in bounded steps, like etcd's {@code kvHasher}. Not thread-safe. */
+    static final class Hasher {
+
+        /** Soft limit on the bytes read per step: about a millisecond of work. */
+        static final long STEP_BYTES = 1 << 20;
+
+        private final EtcdRecord.Scanner scanner;
+        private final CRC32C crc = new CRC32C();
+        private final byte[] buffer = new byte[16 << 10];
+
+        /** See {@link EtcdRecord.Scanner} for the parameters. */
+        Hasher(ReadScope scope, RecordStore.Cursor changes, long bound, long visibleAt) {
+            scanner = new EtcdRecord.Scanner(scope, changes, bound, visibleAt, false);
+            crc.update("key".getBytes(StandardCharsets.US_ASCII));
+        }
+
+        /**
+         * Hashes about {@code maxRecords} or {@link #STEP_BYTES}, whichever is less, and returns whether more remain.
+         */
+        boolean step(long maxRecords) {
+            long endBytes = scanner.scannedBytes() + STEP_BYTES;
+            long startRecords = scanner.scannedRecords();
+            while (!scanner.isDone()
+                    && scanner.scannedBytes() < endBytes
+                    && scanner.scannedRecords() - startRecords < maxRecords) {
+                for (EtcdRecord record : scanner.next()) {
+                    record.updateChecksum(crc, buffer);
+                }
+            }
+            return !scanner.isDone();
+        }
+
+        int value() {
+            return (int) crc.getValue();
+        }
     }
 }

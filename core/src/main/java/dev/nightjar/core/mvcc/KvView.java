@@ -102,17 +102,9 @@ public final class KvView {
     /** Returns a copy of the encoded KeyValue, optionally without its value field. */
     public byte[] toByteArray(boolean withoutValue) {
         byte[] copy = new byte[withoutValue ? prefixLength : length];
-        copyEncoded(copy, 0, copy.length);
+        MemorySegment.copy(memory, ValueLayout.JAVA_BYTE, start, copy, 0, copy.length);
+        record.verifyBody(0, copy.length);
         return copy;
-    }
-
-    /** Copies the first {@code count} bytes of the encoded KeyValue into {@code target} from {@code offset} on. */
-    public void copyEncoded(byte[] target, int offset, int count) {
-        if (count > length) {
-            throw new IndexOutOfBoundsException(count + " of " + length + " bytes");
-        }
-        MemorySegment.copy(memory, ValueLayout.JAVA_BYTE, start, target, offset, count);
-        record.verifyBody(0, count);
     }
 
     /** Compares values as unsigned bytes. */

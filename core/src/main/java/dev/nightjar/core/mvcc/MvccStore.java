@@ -4,6 +4,9 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.index.ChangeWord;
+import dev.nightjar.core.mvcc.index.IndexScan;
+import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.mvcc.rows.RowTable;
 import dev.nightjar.core.mvcc.rows.RowTypes;
@@ -13,13 +16,23 @@ import dev.nightjar.core.storage.RecordStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The multi-version key-value store, equivalent to etcd's {@code mvcc.store}. The apply thread writes, any thread reads
@@ -38,90 +51,106 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MvccStore implements AutoCloseable {
 
-    /** For those who open a store with no thread beside their own. */
-    public static final Executor NO_HELPER = task -> {};
+    private static final Logger LOG = LoggerFactory.getLogger(MvccStore.class);
 
-    private final BatchGate gate;
-    private final StoreChanges changes = new StoreChanges(this);
-    private final ReplacedStates replaced;
+    /** A batch takes this long only if the disk is full or unresponsive. */
+    private static final long BATCH_TIMEOUT_SECONDS = 10;
 
-    /** What readers see. Always the same one, unless a snapshot comes from another member. */
+    /**
+     * Held by the apply thread from the first write of a batch until it is published, and by {@link #betweenBatches}.
+     */
+    private final Semaphore batchPermit = new Semaphore(1, true);
+
+    /** States that a snapshot has replaced but that still have readers. */
+    private final Set<StoreState> retired = ConcurrentHashMap.newKeySet();
+
+    /** Frees retired states, because their last reader may be an event loop. */
+    private final Executor background;
+
+    private final StoreChanges changes;
+
+    /** The state that readers see. */
     private volatile StoreState state;
 
     /**
-     * What is written to: a later one than readers see only from {@link #install} to {@link #publish}. Apply thread.
+     * The state that is written to; differs from {@link #state} only between install and publish. Apply thread only.
      */
     private StoreState writeState;
 
-    private MvccStore(StoreState state, BatchGate gate, Executor background) {
-        this.replaced = new ReplacedStates(background);
-        this.gate = gate;
-        this.state = state;
-        this.writeState = state;
+    /** Apply thread only. */
+    private boolean holdsBatchPermit;
+
+    private MvccStore(RecordStore records, Executor preallocator, Executor background, RowTable... tables)
+            throws IOException {
+        this.background = background;
+        writeState = StoreState.open(records, this::acquireBatchPermit, preallocator, tables);
+        state = writeState;
+        changes = new StoreChanges(
+                this::openScope,
+                () -> state.published,
+                () -> state.batch.current().revision());
     }
 
     /**
-     * Opens the store over its records, which it owns from now on, and rebuilds the index: from its image as far as
-     * that goes, and from the records behind.
+     * Opens a store that takes ownership of the records. Rebuilds the index from its snapshot and the log.
      *
-     * @param tables empty ones that keep the rows of their type; other rows are kept as they are
-     * @throws IOException if they cannot be read, or not be given back after a failure
+     * @param tables empty tables for the row types that have a representation of their own
+     * @throws IOException if the records cannot be read
      */
     public static MvccStore open(RecordStore records, RowTable... tables) throws IOException {
-        BatchGate gate = new BatchGate();
-        return new MvccStore(StoreState.open(records, gate, NO_HELPER, tables), gate, Runnable::run);
+        return new MvccStore(records, _ -> {}, Runnable::run, tables);
     }
 
     /**
-     * The same with some help.
-     *
-     * @param executor runs short tasks beside the caller, late if it has to
+     * Like {@link #open(RecordStore, RowTable...)}, with an executor that allocates and frees memory in the background.
      */
-    public static MvccStore open(RecordStore records, Executor executor, RowTable... tables) throws IOException {
-        BatchGate gate = new BatchGate();
-        return new MvccStore(StoreState.open(records, gate, executor, tables), gate, executor);
+    public static MvccStore open(RecordStore records, Executor background, RowTable... tables) throws IOException {
+        return new MvccStore(records, background, background, tables);
     }
 
     // ---- any thread
 
     /** Returns the newest readable revision. */
     public long publishedRevision() {
-        return state.publishedRevision();
+        return state.published.revision();
     }
 
     /** Returns the oldest readable revision, or -1 if the store has never been compacted. */
     public long compactedRevision() {
-        return state.compactedRevision();
+        return state.published.compactedRevision();
     }
 
     /** Returns the Raft index of the last published command. */
     public long appliedIndex() {
-        return state.visible().appliedIndex();
+        return state.published.frame().appliedIndex();
     }
 
     /** Returns the Raft term of the last published command. */
     public long appliedTerm() {
-        return state.visible().appliedTerm();
+        return state.published.frame().appliedTerm();
     }
 
     /** Returns the number of keys at the published revision. */
     public long keyCount() {
-        return state.keyCount();
+        return state.published.keyCount();
     }
 
     /** Returns the size of the keys that are too long for the off-heap index and are kept on the heap. */
     public long heapBytes() {
-        return state.index().pages().longKeys().bytes();
+        return state.index.heapBytes();
     }
 
     /** Returns the size of the log on disk. */
     public long sizeBytes() {
-        return state.records().sizeBytes();
+        return state.records.sizeBytes();
     }
 
     /** Returns the size of deleted files whose disk space is still held by readers. */
     public long removedBytes() {
-        return state.records().removedBytes() + replaced.diskBytes();
+        return state.records.removedBytes()
+                + retired.stream()
+                        .mapToLong(old -> old.records.sizeBytes() + old.records.removedBytes())
+                        .sum();
     }
 
     /** Returns the size of the records that are still readable. */
@@ -146,13 +175,13 @@ public final class MvccStore implements AutoCloseable {
      */
     public <T extends @Nullable Object> T range(RangeQuery query, Function<RangeResult, T> reader) {
         try (ReadScope scope = openScope()) {
-            return reader.apply(new RangeReader(scope.state(), new PublishedSource(scope), query).read());
+            return reader.apply(RangeCursor.readAll(scope.newReader(query)));
         }
     }
 
     /** Returns whether a range can currently be counted at the published revision without scanning it. */
     public boolean canCountWithoutScan() {
-        return !state.unpublished().isLost();
+        return state.published.canCountWithoutScan();
     }
 
     /**
@@ -164,7 +193,8 @@ public final class MvccStore implements AutoCloseable {
      * @throws ReadTooLargeException if the budget is exhausted
      */
     public RangeCursor cursor(RangeQuery query, ResponseBudget budget) {
-        return cursor(query).measure(budget);
+        ReadScope scope = openScope();
+        return RangeCursor.open(scope.newReader(query), scope, budget);
     }
 
     /**
@@ -176,7 +206,7 @@ public final class MvccStore implements AutoCloseable {
      */
     public ReadView view(long revision) {
         try (ReadScope scope = openScope()) {
-            return scope.state().view(revision);
+            return ReadView.open(scope, revision);
         }
     }
 
@@ -187,7 +217,19 @@ public final class MvccStore implements AutoCloseable {
      * @throws StoreBusyException if the current batch does not finish in time
      */
     public <T> T betweenBatches(Supplier<T> action) {
-        return gate.between(action);
+        try {
+            if (!batchPermit.tryAcquire(BATCH_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+                throw new StoreBusyException();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new CancellationException("interrupted while waiting for a batch");
+        }
+        try {
+            return action.get();
+        } finally {
+            batchPermit.release();
+        }
     }
 
     /**
@@ -195,8 +237,10 @@ public final class MvccStore implements AutoCloseable {
      * {@code maxKeys} keys.
      */
     public @Nullable RangeCursor shortCursor(RangeQuery query, long maxKeys, ResponseBudget budget) {
-        RangeCursor cursor = cursor(query).lookingAtMost(maxKeys).measure(budget);
-        if (cursor.gaveUp()) {
+        ReadScope scope = openScope();
+        RangeReader reader = scope.newReader(query).withMaxKeys(maxKeys);
+        RangeCursor cursor = RangeCursor.open(reader, scope, budget);
+        if (reader.exceededMaxKeys()) {
             cursor.close();
             return null;
         }
@@ -213,12 +257,8 @@ public final class MvccStore implements AutoCloseable {
      * @throws FutureRevisionException if the revision is above the published revision
      */
     public RangeCursor piece(RangeQuery query, long targetBytes, boolean withCount) {
-        return cursor(query).measurePiece(targetBytes, withCount);
-    }
-
-    private RangeCursor cursor(RangeQuery query) {
         ReadScope scope = openScope();
-        return new RangeCursor(scope, new PublishedSource(scope), query);
+        return RangeCursor.openChunk(scope.newReader(query), scope, targetBytes, withCount);
     }
 
     /**
@@ -233,15 +273,14 @@ public final class MvccStore implements AutoCloseable {
      * @throws java.util.concurrent.CancellationException if {@code canceled} returned true
      */
     public KvHash hash(long revision, BooleanSupplier canceled) {
-        try (ReadScope scope = openScope()) {
-            return scope.state().hash(revision, canceled);
-        }
+        KvHash stored = revision == 0 ? null : state.compaction.hash(revision);
+        return stored == null ? computeHash(revision, canceled) : stored;
     }
 
     /** Like {@link #hash}, but always computed. Stores with the same history and compacted revision agree on it. */
     public KvHash computeHash(long revision, BooleanSupplier canceled) {
         try (ReadScope scope = openScope()) {
-            return scope.state().computeHash(revision, canceled);
+            return KvHash.compute(scope, revision, canceled);
         }
     }
 
@@ -251,19 +290,19 @@ public final class MvccStore implements AutoCloseable {
      * @return the applied index that now survives a power loss
      */
     public long sync() throws IOException {
-        return state.records().sync();
+        return state.records.sync();
     }
 
     /**
      * Returns the compaction of the current state. Fetch it again for each step, because {@link #install} replaces it.
      */
     public Compaction compaction() {
-        return state.compaction();
+        return state.compaction;
     }
 
     /** Completes with the first corruption found in the files; see {@link RecordStore#corruption}. */
     public CompletableFuture<CorruptStoreException> corruption() {
-        return state.records().corruption();
+        return state.records.corruption();
     }
 
     /** Returns the history that watchers read. */
@@ -273,7 +312,7 @@ public final class MvccStore implements AutoCloseable {
 
     /** Returns the number of distinct revisions that reads currently protect from compaction. */
     public int pinnedRevisions() {
-        return state.pins().count();
+        return state.published.pinnedRevisions();
     }
 
     /**
@@ -281,19 +320,19 @@ public final class MvccStore implements AutoCloseable {
      * least everything committed before the last {@link #cut}. Maintenance thread only.
      */
     public void checkpoint(Path directory) throws IOException {
-        state.records().checkpoint(directory);
+        state.records.checkpoint(directory);
     }
 
     // ---- apply thread
 
     /** Returns the newest revision written, whether or not it is published. */
     public long currentRevision() {
-        return writeState.batch().current().revision();
+        return writeState.batch.current().revision();
     }
 
     /** Begins a write transaction. The previous one must have ended. */
     public WriteTxn begin() {
-        return writeState.batch().begin(writeState);
+        return new WriteTxn(writeState.batch, writeState.index, writeState.published);
     }
 
     /** Adds or replaces a metadata row as part of the current batch. */
@@ -301,12 +340,12 @@ public final class MvccStore implements AutoCloseable {
         if (type < 0 || type > Rows.MAX_TYPE) {
             throw new IllegalArgumentException("row type " + type);
         }
-        writeState.batch().putRow(type, id, body);
+        writeState.batch.putRow(type, id, body);
     }
 
     /** Removes a metadata row, if it exists, as part of the current batch. */
     public void removeRow(int type, byte[] id) {
-        writeState.batch().removeRow(type, id);
+        writeState.batch.removeRow(type, id);
     }
 
     /** Records the revision that a restore raised the store to; see {@link Rows#raisedRevision}. */
@@ -319,17 +358,35 @@ public final class MvccStore implements AutoCloseable {
 
     /** Returns all rows of a type, ordered by id unless the type's {@link RowTable} has another order. */
     public List<Row> rows(int type) {
-        return writeState.rows().all(type);
+        return writeState.rows.all(type);
     }
 
-    /** Shows the keys that are attached to a lease, with its id, in order. Between batches. */
-    public void showLeased(LeasedKeys.Visitor visitor) {
-        writeState.showLeased(visitor);
+    /** Visits the keys that are attached to a lease, with the lease's id, in key order. Call between batches. */
+    public void showLeased(ObjLongConsumer<byte[]> visitor) {
+        writeState.batch.requireCommitted();
+        KeyIndex index = writeState.index;
+        LeasedKeyScan scan = new LeasedKeyScan(index);
+        while (!scan.isDone()) {
+            try (ReadScope scope = writeState.scopes.open()) {
+                RecordStore.Snapshot log;
+                long stamp = index.lock().readLock();
+                try {
+                    log = scope.log();
+                    scan.readChunk();
+                } finally {
+                    index.lock().unlockRead(stamp);
+                }
+                for (LeasedKey leased : scan.found) {
+                    visitor.accept(leased.key, new KvView(RangeReader.read(log, leased.address)).lease());
+                }
+                scan.found.clear();
+            }
+        }
     }
 
     /** Returns the compacted revision, including unpublished compactions. */
     public long currentCompactedRevision() {
-        return writeState.batch().current().compactedRevision();
+        return writeState.batch.current().compactedRevision();
     }
 
     /**
@@ -345,7 +402,7 @@ public final class MvccStore implements AutoCloseable {
 
     /** Returns the size of the pending frame, or 0 if there is nothing to commit. */
     public long uncommittedBytes() {
-        return writeState.batch().uncommittedBytes();
+        return writeState.batch.uncommittedBytes();
     }
 
     /**
@@ -356,7 +413,7 @@ public final class MvccStore implements AutoCloseable {
      *     starts with a {@linkplain Change#isOmission gap marker}
      */
     public List<Change> commit(long appliedIndex, long appliedTerm) {
-        return writeState.batch().commit(appliedIndex, appliedTerm);
+        return writeState.batch.commit(appliedIndex, appliedTerm);
     }
 
     /**
@@ -369,46 +426,44 @@ public final class MvccStore implements AutoCloseable {
      * @throws IOException if the checkpoint is corrupt or not newer, in which case the store is unchanged
      */
     public void install(Path checkpoint, RowTable... tables) throws IOException {
-        StoreState installed = writeState.openLater(checkpoint, gate, tables);
+        StoreState installed = writeState.openSuccessor(checkpoint, this::acquireBatchPermit, tables);
         boolean switched = false;
         try {
-            writeState.compaction().replaceWith(installed);
+            writeState.compaction.replaceWith(installed.compaction);
             switched = true;
         } finally {
             if (!switched) {
                 installed.discard(); // not close(): the next startup may already depend on its files
             }
         }
-        gate.enter();
+        acquireBatchPermit();
         if (writeState != state) {
-            replaced.add(writeState); // installed but never published
+            retire(writeState); // installed but never published
         }
         writeState = installed;
     }
 
     /** Makes all committed batches and installed snapshots visible to readers. */
     public void publish() {
-        StoreState newest = writeState;
-        newest.publish();
-        StoreState before = state;
-        if (before != newest) {
-            state = newest;
-            replaced.add(before);
+        writeState.publish();
+        switchToWriteState();
+        if (holdsBatchPermit) {
+            holdsBatchPermit = false;
+            batchPermit.release();
         }
-        gate.leave();
     }
 
     /** Starts a new segment so that a {@link #checkpoint} includes everything committed. Call between batches. */
     public void cut() {
-        writeState.batch().requireCommitted();
-        writeState.batch().recordAppliedIndex();
-        writeState.records().cut();
+        writeState.batch.requireCommitted();
+        writeState.batch.recordAppliedIndex();
+        writeState.records.cut();
     }
 
     /** Begins a {@link #checkpoint} of exactly the committed state. Call between batches. */
     public RecordStore.PendingCheckpoint beginCheckpoint(Path directory) throws IOException {
         cut();
-        return writeState.records().beginCheckpoint(directory);
+        return writeState.records.beginCheckpoint(directory);
     }
 
     /**
@@ -417,27 +472,91 @@ public final class MvccStore implements AutoCloseable {
      */
     @Override
     public void close() throws IOException {
-        if (writeState != state) {
-            StoreState before = state;
-            state = writeState;
-            replaced.add(before);
-        }
-        try (replaced) {
+        switchToWriteState();
+        try {
             writeState.close();
+        } finally {
+            retired.forEach(this::free);
         }
     }
 
     /** Opens a read of the published state, retrying if that state is replaced and freed concurrently. */
     ReadScope openScope() {
-        ReadScope scope = ReadScope.tryOpen(state);
+        ReadScope scope = state.scopes.tryOpen();
         while (scope == null) {
-            scope = ReadScope.tryOpen(state);
+            scope = state.scopes.tryOpen();
         }
         return scope;
     }
 
-    /** What readers see now, without a reference: its index and records need {@link #openScope}. */
+    /** Visible for testing. */
     StoreState state() {
         return state;
+    }
+
+    private void acquireBatchPermit() {
+        if (!holdsBatchPermit) {
+            batchPermit.acquireUninterruptibly();
+            holdsBatchPermit = true;
+        }
+    }
+
+    private void switchToWriteState() {
+        StoreState previous = state;
+        if (previous != writeState) {
+            state = writeState;
+            retire(previous);
+        }
+    }
+
+    /** Frees a state that new reads can no longer reach, once its last reader has finished. */
+    private void retire(StoreState old) {
+        retired.add(old);
+        old.scopes.retire(() -> {
+            try {
+                background.execute(() -> free(old));
+            } catch (RejectedExecutionException e) {
+                LOG.debug("executor is shut down; closing the store will free the replaced state");
+            }
+        });
+    }
+
+    private synchronized void free(StoreState old) {
+        if (retired.contains(old)) {
+            try {
+                old.discard();
+            } catch (IOException e) {
+                LOG.atWarn().setCause(e).log("failed to close the files of a replaced store");
+            }
+            retired.remove(old);
+        }
+    }
+
+    /** Thrown when {@link #betweenBatches} times out because the disk is full or unresponsive. */
+    public static final class StoreBusyException extends RuntimeException {
+
+        private static final long serialVersionUID = 1L;
+
+        private StoreBusyException() {
+            super("the store has been writing one batch for too long");
+        }
+    }
+
+    private record LeasedKey(byte[] key, long address) {}
+
+    private static final class LeasedKeyScan extends IndexScan {
+
+        private final List<LeasedKey> found = new ArrayList<>();
+
+        LeasedKeyScan(KeyIndex index) {
+            super(index, new byte[0], null);
+        }
+
+        @Override
+        protected void visit(Entry entry) {
+            if (!ChangeWord.isTombstone(entry.word()) && ChangeWord.isLeased(entry.word())) {
+                found.add(new LeasedKey(entry.key(), entry.address()));
+            }
+        }
     }
 }

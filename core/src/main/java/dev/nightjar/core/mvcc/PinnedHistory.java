@@ -17,14 +17,12 @@ import org.jspecify.annotations.Nullable;
 public final class PinnedHistory implements AutoCloseable {
 
     private final ReadScope scope;
-    private final StoreState store;
     private final RecordStore.Snapshot log;
     private final FrameInfo frame;
     private final AtomicBoolean open = new AtomicBoolean(true);
 
     private PinnedHistory(ReadScope scope, RecordStore.Snapshot log, FrameInfo frame) {
         this.scope = scope;
-        this.store = scope.state();
         this.log = log;
         this.frame = frame;
     }
@@ -32,15 +30,14 @@ public final class PinnedHistory implements AutoCloseable {
     /** Pins the history up to the published revision. The caller must close the result. */
     public static PinnedHistory of(MvccStore store) {
         ReadScope scope = store.openScope();
-        StoreState now = scope.state();
-        long stamp = now.lock().readLock();
+        long stamp = scope.index().lock().readLock();
         try {
-            RecordStore.Snapshot log = scope.snapshot();
-            FrameInfo frame = now.visible();
-            now.pins().pin(frame.compactedRevision());
+            RecordStore.Snapshot log = scope.log();
+            FrameInfo frame = scope.published().frame();
+            scope.published().pin(frame.compactedRevision());
             return new PinnedHistory(scope, log, frame);
         } finally {
-            now.lock().unlockRead(stamp);
+            scope.index().lock().unlockRead(stamp);
         }
     }
 
@@ -71,21 +68,21 @@ public final class PinnedHistory implements AutoCloseable {
 
     /** Starts an iteration, which fails if it encounters a corrupt record. */
     public Walk walk() {
-        KeptChanges changes = new KeptChanges(
-                store, log.cursor(0, frame.revision()), frame.compactedRevision(), frame.compactedRevision(), true);
+        EtcdRecord.Scanner changes = new EtcdRecord.Scanner(
+                scope, log.cursor(0, frame.revision()), frame.compactedRevision(), frame.compactedRevision(), true);
         return () -> changes.isDone() ? null : changes.next();
     }
 
     /** Returns whether this history delays a compaction or keeps deleted files on disk. */
     public boolean holdsSpace() {
-        return open.get() && (store.hasPassed(frame.compactedRevision()) || scope.holdsDeletedFiles());
+        return open.get() && (scope.published().isObsolete(frame.compactedRevision()) || scope.holdsDeletedFiles());
     }
 
     /** Releases the pinned revision. Idempotent. */
     @Override
     public void close() {
         if (open.getAndSet(false)) {
-            store.pins().unpin(frame.compactedRevision());
+            scope.published().unpin(frame.compactedRevision());
             scope.close();
         }
     }

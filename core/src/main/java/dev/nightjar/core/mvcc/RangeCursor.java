@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.index.KeyScan;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.StoredRecord;
 import dev.nightjar.core.storage.Varint;
@@ -13,288 +14,143 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The answer to a range of any length, without a copy of it: first measured, so that its length is known before the
- * first byte, then copied piece by piece from the mapped files. One thread at a time, except for
- * {@link #holdsCompaction}.
+ * Streams the key-values of a range of any size from the mapped segments, without materializing them on the heap. Must
+ * be closed. Not thread-safe, except for {@link #holdsCompaction}.
  *
- * <p>Order of the steps: all keys of the range at the revision, count, filter, sort, cut. {@link RangeWalk} finds the
- * keys; without filter and sort it ends at the limit.
+ * <p>A gRPC message starts with its length, so a cursor works in two passes. Opening it scans the index to count,
+ * filter, sort and limit the keys and to compute the response size. {@link #copy} then produces the bytes, in one of
+ * two ways:
  *
- * <pre>
- *   measure                 one walk; keeps the places if they are few, or have to be sorted
- *   copy, copy, copy ...    from the kept places; or by a second walk, at the same revision, which stays pinned until a
- *                           compaction passes: then the places that are left are kept, if there is memory for them
- *   close                   in any case
- * </pre>
- *
- * So memory does not grow with the number of keys, but for sorted answers, which have a budget. What is pinned keeps
- * compaction from forgetting what was superseded after it: whoever holds a cursor for long asks
- * {@link #holdsCompaction}. Without a pin only the mapped files are held.
+ * <ul>
+ *   <li>From the addresses buffered by the first pass, if they are few or had to be sorted. Such a cursor holds only
+ *       the mapped segments.
+ *   <li>By scanning the index again at the pinned revision, in constant memory. If compaction reaches that revision,
+ *       the cursor buffers its remaining addresses and releases the pin, provided that the budget allows it.
+ * </ul>
  */
 public final class RangeCursor implements LongRead {
 
-    /** Places that are kept instead of a second walk: 128 KiB, about what the buffers of a long answer take. */
+    /** Up to this many addresses (128 KiB) are buffered to avoid a second scan. */
     public static final int KEPT_PLACES = 16384;
 
-    /** Tag and length before a key-value. */
+    /** Maximum size of the protobuf tag and length that precede a key-value. */
     public static final int MAX_HEAD_BYTES = 6;
 
-    private static final byte TAG_KV = 0x12;
+    /** Peak memory per sorted key: sort key, address, two merge sort indices and a share of the output arrays. */
+    static final int SORT_ENTRY_BYTES = 8 + 8 + 4 + 4 + 4;
 
-    private byte tag = TAG_KV;
+    /** Buffered records are looked up in groups of this size, so that their cache misses overlap. */
+    private static final int READ_AHEAD = 16;
 
-    private final ReadScope scope;
-    private final StoreState store;
-    private final RangeReader.Source reader;
+    /** The tag of {@code RangeResponse.kvs}. */
+    private static final byte TAG_KVS = 0x12;
+
+    private final RangeReader reader;
     private final RangeQuery query;
-    private final RangeWalk walk;
-    private final PlaceTables tables = new PlaceTables();
-    private long[] kept = new long[64];
-    private int[] lengths = {};
-    private boolean keepsAll = true;
-    private @Nullable SortedPlaces sorted;
-    private RecordSource records;
+    private final ResponseBudget budget;
+
+    /** Closed with the cursor; null if the records belong to a scope of the caller. */
+    private final @Nullable ReadScope scope;
+
+    private final RecordLookup lookup = new RecordLookup();
+    private volatile boolean open;
+    private long chargedBytes;
+    private byte tag = TAG_KVS;
+
+    // Results of the first pass.
+    private long[] addresses = new long[64];
+    private int[] chunkLengths = {};
+    private boolean allBuffered = true;
     private long keys;
     private long bytes;
     private boolean more;
-    private volatile boolean open;
-    private ResponseBudget budget = ResponseBudget.UNLIMITED;
-    /** Taken of the budget for places that are kept since a compaction has passed. */
-    private long restBytes;
 
-    // The key-value that is being copied.
-    private @Nullable StoredRecord part;
-    private int partAt;
-    private int partEnd;
+    // Progress of the second pass.
+    private RecordIterator records;
+    private long copiedBytes;
+    private @Nullable StoredRecord partial;
+    private int partialOffset;
+    private int partialLength;
 
-    /** How many of the next records may have been read ahead, and so verified, before a wait for the client. */
+    /** How many of the next records may have been verified before the last pause, and must be verified again. */
     private int staleRecords;
 
-    private long copiedBytes;
-
-    /** @param scope closed with the cursor */
-    RangeCursor(ReadScope scope, RangeReader.Source reader, RangeQuery query) {
-        this.scope = scope;
-        this.store = scope.state();
+    private RangeCursor(RangeReader reader, @Nullable ReadScope scope, ResponseBudget budget) {
         this.reader = reader;
-        this.query = query;
-        this.walk = new RangeWalk(store, reader, query);
-        this.records = new RecordSource.Kept(tables, kept, 0, false);
+        this.query = reader.query();
+        this.scope = scope;
+        this.budget = budget;
+        this.records = new BufferedRecords(lookup, addresses, 0);
     }
 
-    /** See {@link RangeWalk#lookingAtMost}. */
-    RangeCursor lookingAtMost(long maxKeys) {
-        walk.lookingAtMost(maxKeys);
-        return this;
+    /** Opens a cursor over the whole result. Takes ownership of the scope, even if it fails. */
+    static RangeCursor open(RangeReader reader, @Nullable ReadScope scope, ResponseBudget budget) {
+        RangeCursor cursor = new RangeCursor(reader, scope, budget);
+        cursor.runOrClose(cursor::measure);
+        cursor.open = true;
+        return cursor;
     }
 
-    boolean gaveUp() {
-        return walk.gaveUp();
+    /** Opens a cursor as described at {@link MvccStore#piece}. Takes ownership of the scope, even if it fails. */
+    static RangeCursor openChunk(RangeReader reader, ReadScope scope, long targetBytes, boolean withCount) {
+        RangeCursor cursor = new RangeCursor(reader, scope, ResponseBudget.UNLIMITED);
+        cursor.runOrClose(() -> cursor.measureChunk(targetBytes, withCount));
+        return cursor;
     }
 
-    /** Finds and measures the whole answer. */
-    RangeCursor measure(ResponseBudget answers) {
-        budget = answers;
-        boolean measured = false;
-        try {
-            if (query.countOnly()) {
-                walk.run(0, (scan, addresses) -> true);
-            } else if (query.isInKeyOrder()) {
-                measureInKeyOrder();
-            } else {
-                measureSorted();
+    /** Materializes a small result, which is valid as long as the reader's source. */
+    static RangeResult readAll(RangeReader reader) {
+        if (reader.query().isSingleKey()) {
+            return reader.readKey();
+        }
+        try (RangeCursor cursor = open(reader, null, ResponseBudget.UNLIMITED)) {
+            List<KvView> kvs = new ArrayList<>((int) cursor.keys);
+            for (StoredRecord record = cursor.records.next(); record != null; record = cursor.records.next()) {
+                kvs.add(new KvView(record));
             }
-            measured = true;
-            open = true;
-            return this;
-        } finally {
-            if (!measured) {
-                close();
-            }
+            return new RangeResult(cursor.revision(), cursor.count(), cursor.more, kvs);
         }
     }
 
-    private void measureInKeyOrder() {
-        long most = query.limit() > 0 ? query.limit() : Long.MAX_VALUE;
-        walk.keepingPin();
-        if (query.isFiltered()) {
-            walk.run(Long.MAX_VALUE, (scan, addresses) -> addAccepted(scan, addresses, most));
-        } else {
-            walk.run(most, this::addAll);
-            more = query.limit() > 0 && walk.count() > keys;
-        }
-        if (keepsAll) {
-            walk.unpin();
-            records = kept();
-        } else {
-            records = new RecordSource.Walked(store, reader, query, walk, keys);
-        }
-    }
-
-    private boolean addAccepted(KeyScan scan, RecordStore.Places addresses, long most) {
-        measure(scan, addresses);
-        for (int i = 0; i < scan.size(); i++) {
-            if (!query.filter().accepts(RangeWalk.record(addresses, scan.address(i)))) {
-                continue;
-            }
-            if (keys == most) {
-                more = true;
-                break;
-            }
-            keep(scan, i, 1, addresses);
-            bytes += fieldBytes(lengths[i]);
-        }
-        return true;
-    }
-
-    private boolean addAll(KeyScan scan, RecordStore.Places addresses) {
-        measure(scan, addresses);
-        int size = scan.size();
-        long added = 0;
-        for (int i = 0; i < size; i++) {
-            added += fieldBytes(lengths[i]);
-        }
-        keep(scan, 0, size, addresses);
-        bytes += added;
-        return true;
-    }
-
-    /** Finds out the lengths of what a chunk has collected. */
-    private void measure(KeyScan scan, RecordStore.Places addresses) {
-        if (lengths.length < scan.size()) {
-            lengths = new int[scan.size()];
-        }
-        scan.lengths(addresses, query.keysOnly(), lengths);
-    }
-
-    /** Counts keys, and keeps their places as long as there are few. */
-    private void keep(KeyScan scan, int from, int count, RecordStore.Places addresses) {
-        keepsAll &= keys + count <= KEPT_PLACES;
-        if (keepsAll) {
-            if (keys + count > kept.length) {
-                long all = query.limit() > 0 ? Math.min(query.limit(), walk.count()) : walk.count();
-                long expected = Math.max(all, 2L * kept.length);
-                kept = Arrays.copyOf(kept, (int) Math.clamp(expected, keys + count, KEPT_PLACES));
-            }
-            scan.copyPlaces(from, count, kept, (int) keys);
-            tables.add(addresses);
-        }
-        keys += count;
-    }
-
-    private void measureSorted() {
-        SortedPlaces sort = new SortedPlaces(query, budget);
-        sorted = sort;
-        walk.run(Long.MAX_VALUE, (scan, addresses) -> {
-            sort.add(scan, addresses);
-            return true;
-        });
-        RecordSource all = sort.finish();
-        for (StoredRecord record = all.next(); record != null; record = all.next()) {
-            bytes += fieldBytes(all.length());
-        }
-        keys = sort.size();
-        more = sort.seen() > keys;
-        records = sort.source();
-    }
-
-    /**
-     * Finds the first keys of the range, in key order: at most the limit, and few enough to come to about so many
-     * bytes.
-     */
-    RangeCursor measurePiece(long targetBytes, boolean counts) {
-        boolean measured = false;
-        try {
-            measureFirstKeys(targetBytes, counts);
-            measured = true;
-            return this;
-        } finally {
-            if (!measured) {
-                close();
-            }
-        }
-    }
-
-    private void measureFirstKeys(long targetBytes, boolean counts) {
-        long most = query.limit();
-        if (most <= 0 || most > KEPT_PLACES) {
-            throw new IllegalArgumentException("a piece of " + most + " keys");
-        }
-        boolean[] full = {false};
-        RangeWalk counting = counts ? walk : walk.withoutCount();
-        counting.run(query.countOnly() ? 0 : most + 1, (scan, addresses) -> {
-            if (!full[0]) {
-                measure(scan, addresses);
-            }
-            for (int i = 0; i < scan.size() && !full[0]; i++) {
-                if (keys == most || bytes >= targetBytes) {
-                    full[0] = true;
-                } else {
-                    bytes += fieldBytes(lengths[i]);
-                    keep(scan, i, 1, addresses);
-                }
-            }
-            return counts || !full[0];
-        });
-        more = full[0];
-        records = kept();
-    }
-
-    private RecordSource kept() {
-        return new RecordSource.Kept(tables, kept, (int) keys, query.keysOnly());
-    }
-
-    private static long fieldBytes(int length) {
-        return 1 + Varint.size(length) + (long) length;
-    }
-
-    /** Has the key-values copied as another field than the one with number 2. */
+    /** Sets the protobuf tag that precedes each key-value, in place of that of {@code RangeResponse.kvs}. */
     public RangeCursor withTag(byte newTag) {
         tag = newTag;
         return this;
     }
 
-    /** The revision that is read. */
+    /** Returns the revision that is read. */
     public long revision() {
-        return walk.revision();
+        return reader.revision();
     }
 
-    /** Number of keys in the range, before filters and limit. */
+    /** Returns the number of keys in the range, before filters and limit. */
     public long count() {
-        return walk.count();
+        return reader.count();
     }
 
-    /** Whether the limit cuts keys off. */
+    /** Returns whether the limit truncated the result. */
     public boolean more() {
         return more;
     }
 
-    /** Number of key-values in the answer. */
+    /** Returns the number of key-values in the result. */
     public long keys() {
         return keys;
     }
 
-    /** Bytes of all key-values of the answer, each as a field of the message. */
+    /** Returns the encoded size of all key-values, including their tags and lengths. */
     @Override
     public long bytes() {
         return bytes;
     }
 
-    /** The last key that is found; of an answer whose places are kept. */
+    /** Returns the last key of a non-empty cursor opened by {@link MvccStore#piece}. */
     public byte[] lastKey() {
-        return tables.read(kept[(int) keys - 1]).key();
-    }
-
-    /** All key-values with their values, in place of {@link #copy}: for answers that are small. */
-    List<KvView> views() {
-        List<KvView> views = new ArrayList<>((int) keys);
-        for (StoredRecord record = records.next(); record != null; record = records.next()) {
-            views.add(new KvView(record));
-        }
-        return views;
+        return lookup.read(addresses[(int) keys - 1]).key();
     }
 
     @Override
@@ -302,97 +158,479 @@ public final class RangeCursor implements LongRead {
         return copiedBytes == bytes;
     }
 
-    /** Copies key-values as fields with number 2, or another one. */
-    @Override
-    public void copy(ByteBuffer target) {
-        letCompactionPass();
-        MemorySegment out = MemorySegment.ofBuffer(target);
-        long end = out.byteSize();
-        long at = copyPart(out, end);
-        while (partAt == partEnd && end - at >= MAX_HEAD_BYTES && copiedBytes + at < bytes) {
-            at = copyNext(out, at, end);
-        }
-        copiedBytes += at;
-        staleRecords = RecordSource.Kept.AHEAD;
-        target.position(target.position() + (int) at);
-    }
-
-    /** Copies what is left of a record that had no room in the piece before. */
-    private long copyPart(MemorySegment out, long end) {
-        StoredRecord record = part;
-        if (record == null) {
-            return 0;
-        }
-        int count = (int) Math.min(end, partEnd - partAt);
-        MemorySegment.copy(record.memory(), record.bodyOffset() + partAt, out, 0, count);
-        record.verifyBody(partAt, count);
-        partAt += count;
-        if (partAt == partEnd) {
-            part = null;
-        }
-        return count;
-    }
-
-    /** Copies a record as far as there is room; notes what is left of it. */
-    private long copyNext(MemorySegment out, long start, long end) {
-        StoredRecord record = records.next();
-        if (record == null) {
-            throw new IllegalStateException("an answer came to fewer bytes than were measured");
-        }
-        int length = records.length();
-        out.set(ValueLayout.JAVA_BYTE, start, tag);
-        long at = Varint.write(out, start + 1, length);
-        int count = (int) Math.min(end - at, length);
-        MemorySegment.copy(record.memory(), record.bodyOffset(), out, at, count);
-        if (staleRecords > 0 || !record.isVerifiedOnRead()) {
-            record.verifyBody(0, count);
-            staleRecords--;
-        }
-        if (count < length) {
-            part = record;
-            partAt = count;
-            partEnd = length;
-        }
-        return at + count;
-    }
-
-    /** A compaction that waits for the revision can go on if there is memory for the places that are left. */
-    private void letCompactionPass() {
-        if (records instanceof RecordSource.Walked walked && store.hasPassed(walk.revision())) {
-            long needed = walked.left() * Long.BYTES;
-            if (budget.tryAcquire(needed)) {
-                restBytes = needed;
-                records = walked.keepRest();
-                walk.unpin();
-            }
-        }
-    }
-
     @Override
     public boolean holdsCompaction() {
-        return open && (store.hasPassed(walk.revision()) || scope.holdsDeletedFiles());
+        return open && (reader.isObsolete() || (scope != null && scope.holdsDeletedFiles()));
     }
 
     @Override
     public void close() {
         open = false;
-        walk.unpin();
-        scope.close();
-        budget.release(restBytes);
-        restBytes = 0;
-        SortedPlaces sort = sorted;
-        if (sort != null) {
-            sort.close();
+        reader.unpin();
+        if (scope != null) {
+            scope.close();
+        }
+        budget.release(chargedBytes);
+        chargedBytes = 0;
+    }
+
+    // ---- first pass
+
+    private void runOrClose(Runnable pass) {
+        boolean completed = false;
+        try {
+            pass.run();
+            completed = true;
+        } finally {
+            if (!completed) {
+                close();
+            }
         }
     }
 
-    /** A read would take more memory than its budget has left. */
+    private void measure() {
+        long limit = query.limit() > 0 ? query.limit() : Long.MAX_VALUE;
+        if (query.countOnly()) {
+            reader.scan(0, (_, _) -> true);
+        } else if (query.isInKeyOrder()) {
+            measureInKeyOrder(limit);
+        } else {
+            measureSorted(limit);
+        }
+    }
+
+    private void measureInKeyOrder(long limit) {
+        if (query.isFiltered()) {
+            reader.keepingPin().scan(Long.MAX_VALUE, (chunk, table) -> addMatching(chunk, table, limit));
+        } else {
+            reader.keepingPin().scan(limit, this::addAll);
+            more = query.limit() > 0 && reader.count() > keys;
+        }
+        if (allBuffered) {
+            reader.unpin();
+            records = new BufferedRecords(lookup, addresses, (int) keys);
+        } else {
+            records = new ScannedRecords();
+        }
+    }
+
+    private void measureSorted(long limit) {
+        Sorter sorter = new Sorter(limit);
+        reader.scan(Long.MAX_VALUE, sorter::add);
+        long[] sorted = sorter.finish();
+        RecordIterator all = new BufferedRecords(lookup, sorted, sorted.length);
+        while (all.next() != null) {
+            bytes += fieldBytes(all.length());
+        }
+        keys = sorted.length;
+        more = sorter.matched > keys;
+        records = new BufferedRecords(lookup, sorted, sorted.length);
+    }
+
+    private void measureChunk(long targetBytes, boolean withCount) {
+        long limit = query.limit();
+        if (limit <= 0 || limit > KEPT_PLACES) {
+            throw new IllegalArgumentException("invalid chunk limit " + limit);
+        }
+        (withCount ? reader : reader.withoutCount()).scan(query.countOnly() ? 0 : limit + 1, (chunk, table) -> {
+            if (!more) {
+                loadLengths(chunk, table);
+            }
+            for (int i = 0; i < chunk.size() && !more; i++) {
+                if (keys == limit || bytes >= targetBytes) {
+                    more = true;
+                } else {
+                    add(chunk, i, 1, table);
+                }
+            }
+            return withCount || !more;
+        });
+        records = new BufferedRecords(lookup, addresses, (int) keys);
+    }
+
+    private boolean addAll(KeyScan chunk, RecordStore.Places table) {
+        loadLengths(chunk, table);
+        add(chunk, 0, chunk.size(), table);
+        return true;
+    }
+
+    private boolean addMatching(KeyScan chunk, RecordStore.Places table, long limit) {
+        loadLengths(chunk, table);
+        for (int i = 0; i < chunk.size(); i++) {
+            if (query.filter().accepts(RangeReader.read(table, chunk.address(i)))) {
+                if (keys == limit) {
+                    more = true;
+                    break;
+                }
+                add(chunk, i, 1, table);
+            }
+        }
+        return true;
+    }
+
+    private void loadLengths(KeyScan chunk, RecordStore.Places table) {
+        if (chunkLengths.length < chunk.size()) {
+            chunkLengths = new int[chunk.size()];
+        }
+        chunk.lengths(table, query.keysOnly(), chunkLengths);
+    }
+
+    /** Adds keys of a chunk to the result, buffering their addresses while all of them fit. */
+    private void add(KeyScan chunk, int from, int count, RecordStore.Places table) {
+        long addedBytes = 0;
+        for (int i = from; i < from + count; i++) {
+            addedBytes += fieldBytes(chunkLengths[i]);
+        }
+        allBuffered &= keys + count <= KEPT_PLACES;
+        if (allBuffered) {
+            if (keys + count > addresses.length) {
+                long total = query.limit() > 0 ? Math.min(query.limit(), reader.count()) : reader.count();
+                long expected = Math.max(total, 2L * addresses.length);
+                addresses = Arrays.copyOf(addresses, (int) Math.clamp(expected, keys + count, KEPT_PLACES));
+            }
+            chunk.copyAddresses(from, count, addresses, (int) keys);
+            lookup.add(table);
+        }
+        keys += count;
+        bytes += addedBytes;
+    }
+
+    private static long fieldBytes(int length) {
+        return 1 + Varint.size(length) + (long) length;
+    }
+
+    private int encodedLength(StoredRecord record) {
+        return query.keysOnly() ? record.prefixLength() : record.bodyLength();
+    }
+
+    private boolean tryCharge(long amount) {
+        boolean acquired = budget.tryAcquire(amount);
+        if (acquired) {
+            chargedBytes += amount;
+        }
+        return acquired;
+    }
+
+    // ---- second pass
+
+    @Override
+    public void copy(ByteBuffer target) {
+        unblockCompaction();
+        MemorySegment out = MemorySegment.ofBuffer(target);
+        long end = out.byteSize();
+        long offset = copyPartial(out, end);
+        while (partial == null && end - offset >= MAX_HEAD_BYTES && copiedBytes + offset < bytes) {
+            offset = copyNext(out, offset, end);
+        }
+        copiedBytes += offset;
+        staleRecords = READ_AHEAD;
+        target.position(target.position() + (int) offset);
+    }
+
+    /** Continues with the record that did not fit in the previous chunk and returns the bytes copied. */
+    private long copyPartial(MemorySegment out, long end) {
+        StoredRecord record = partial;
+        if (record == null) {
+            return 0;
+        }
+        int count = (int) Math.min(end, partialLength - partialOffset);
+        MemorySegment.copy(record.memory(), record.bodyOffset() + partialOffset, out, 0, count);
+        record.verifyBody(partialOffset, count);
+        partialOffset += count;
+        if (partialOffset == partialLength) {
+            partial = null;
+        }
+        return count;
+    }
+
+    /** Copies as much of the next record as fits and returns the offset after it. */
+    private long copyNext(MemorySegment out, long start, long end) {
+        StoredRecord record = records.next();
+        if (record == null) {
+            throw new IllegalStateException("the result is shorter than measured");
+        }
+        int length = records.length();
+        out.set(ValueLayout.JAVA_BYTE, start, tag);
+        long offset = Varint.write(out, start + 1, length);
+        int count = (int) Math.min(end - offset, length);
+        MemorySegment.copy(record.memory(), record.bodyOffset(), out, offset, count);
+        if (staleRecords > 0 || !record.isVerifiedOnRead()) {
+            record.verifyBody(0, count);
+            staleRecords--;
+        }
+        if (count < length) {
+            partial = record;
+            partialOffset = count;
+            partialLength = length;
+        }
+        return offset + count;
+    }
+
+    /** Trades the pin for a buffer of the remaining addresses if a compaction is waiting for it. */
+    private void unblockCompaction() {
+        if (records instanceof ScannedRecords scanned
+                && reader.isObsolete()
+                && tryCharge(scanned.remaining * Long.BYTES)) {
+            records = scanned.bufferRemaining();
+            reader.unpin();
+        }
+    }
+
+    /** Thrown when sorting a range needs more memory than its budget has available. */
     public static final class ReadTooLargeException extends RuntimeException {
 
         private static final long serialVersionUID = 1;
 
         ReadTooLargeException() {
-            super("no memory for a sorted read of so many keys", null, false, false);
+            super("not enough memory to sort the range", null, false, false);
+        }
+    }
+
+    /**
+     * Resolves addresses that were collected over several chunks. Segments can be merged between chunks, so no single
+     * table has them all; but addresses are never reused, so any table that has an address is correct.
+     */
+    private static final class RecordLookup {
+
+        /** Newest first; usually just one. */
+        private final List<RecordStore.Places> tables = new ArrayList<>(1);
+
+        @SuppressWarnings("ReferenceEquality") // an unchanged table is the same object
+        void add(RecordStore.Places table) {
+            if (tables.isEmpty() || tables.getFirst() != table) {
+                tables.addFirst(table);
+            }
+        }
+
+        StoredRecord read(long address) {
+            for (RecordStore.Places table : tables) {
+                StoredRecord record = table.read(address);
+                if (record != null) {
+                    return record;
+                }
+            }
+            throw new IllegalStateException("no record at index address " + Long.toHexString(address));
+        }
+    }
+
+    /** The records of the result, in order. */
+    private interface RecordIterator {
+
+        /** Returns the next record, or null at the end. */
+        @Nullable
+        StoredRecord next();
+
+        /** Returns how many bytes of the last returned record belong in the response. */
+        int length();
+    }
+
+    /** Iterates over buffered addresses. */
+    private final class BufferedRecords implements RecordIterator {
+
+        private final RecordLookup table;
+        private final long[] buffer;
+        private final int size;
+        private final StoredRecord[] group = new StoredRecord[READ_AHEAD];
+        private final int[] lengths = new int[READ_AHEAD];
+        private int resolved;
+        private int groupSize;
+        private int next;
+
+        BufferedRecords(RecordLookup table, long[] buffer, int size) {
+            this.table = table;
+            this.buffer = buffer;
+            this.size = size;
+        }
+
+        @Override
+        public @Nullable StoredRecord next() {
+            return next == groupSize && !readAhead() ? null : group[next++];
+        }
+
+        private boolean readAhead() {
+            next = 0;
+            groupSize = Math.min(READ_AHEAD, size - resolved);
+            for (int i = 0; i < groupSize; i++) {
+                group[i] = table.read(buffer[resolved + i]);
+            }
+            for (int i = 0; i < groupSize; i++) {
+                lengths[i] = encodedLength(group[i]);
+            }
+            resolved += groupSize;
+            return groupSize > 0;
+        }
+
+        @Override
+        public int length() {
+            return lengths[next - 1];
+        }
+    }
+
+    /** Scans the index a second time, at the pinned revision. */
+    private final class ScannedRecords implements RecordIterator {
+
+        private final KeyScan scan = reader.newScan(Long.MAX_VALUE);
+        private RecordStore.@Nullable Places table;
+        private long remaining = keys;
+        private int next;
+        private int length;
+
+        @Override
+        public @Nullable StoredRecord next() {
+            while (remaining > 0) {
+                if (table == null || next == scan.size()) {
+                    if (scan.isDone()) {
+                        throw new IllegalStateException("a pinned range lost " + remaining + " keys");
+                    }
+                    scan.clear();
+                    next = 0;
+                    table = reader.readChunk(scan);
+                    continue;
+                }
+                StoredRecord record = RangeReader.read(table, scan.address(next++));
+                if (query.filter().accepts(record)) {
+                    remaining--;
+                    length = encodedLength(record);
+                    return record;
+                }
+            }
+            return null;
+        }
+
+        @Override
+        public int length() {
+            return length;
+        }
+
+        /** Finishes the scan now, so that the revision need not stay pinned. */
+        BufferedRecords bufferRemaining() {
+            RecordLookup tables = new RecordLookup();
+            long[] buffer = new long[Math.toIntExact(remaining)];
+            for (int i = 0; next() != null; i++) {
+                buffer[i] = scan.address(next - 1);
+                tables.add(Objects.requireNonNull(table));
+            }
+            return new BufferedRecords(tables, buffer, buffer.length);
+        }
+    }
+
+    /**
+     * Sorts addresses by a 64-bit sort key, in memory charged to the cursor's budget. For a query with a limit, the
+     * buffer is sorted and truncated whenever it fills up with twice that many entries.
+     */
+    private final class Sorter {
+
+        private static final int INITIAL_CAPACITY = 1024;
+
+        private final long limit;
+        private long[] sortKeys = new long[INITIAL_CAPACITY];
+        private long[] buffer = new long[INITIAL_CAPACITY];
+        private int size;
+
+        /** Keys that passed the filter, including truncated ones. */
+        private long matched;
+
+        Sorter(long limit) {
+            this.limit = limit;
+        }
+
+        /** Adds a chunk. Chunks arrive in key order, which the stable sort uses to break ties. */
+        boolean add(KeyScan chunk, RecordStore.Places table) {
+            lookup.add(table);
+            for (int i = 0; i < chunk.size(); i++) {
+                KvView view = new KvView(RangeReader.read(table, chunk.address(i)));
+                if (query.filter().accepts(view)) {
+                    if (size == buffer.length) {
+                        truncateOrGrow();
+                    }
+                    sortKeys[size] = sortKey(view);
+                    buffer[size++] = chunk.address(i);
+                    matched++;
+                }
+            }
+            return true;
+        }
+
+        /** Returns the sorted addresses up to the limit, and releases the memory that only sorting needed. */
+        long[] finish() {
+            int[] order = sortedIndices();
+            sortKeys = new long[0];
+            size = (int) Math.min(size, limit);
+            buffer = permute(buffer, order, size);
+            long excessBytes = Math.max(0, chargedBytes - (long) size * Long.BYTES);
+            budget.release(excessBytes);
+            chargedBytes -= excessBytes;
+            return buffer;
+        }
+
+        private long sortKey(KvView view) {
+            return switch (query.sort().target()) {
+                case KEY -> matched;
+                case VERSION -> view.version();
+                case CREATE -> view.createRevision();
+                case MOD -> view.modRevision();
+                case VALUE -> view.valueHead();
+            };
+        }
+
+        private void truncateOrGrow() {
+            if (limit <= size / 2) {
+                int[] order = sortedIndices();
+                size = (int) limit;
+                buffer = permute(buffer, order, buffer.length);
+                sortKeys = permute(sortKeys, order, sortKeys.length);
+                return;
+            }
+            int capacity = Math.addExact(size, size);
+            if (!tryCharge((long) size * SORT_ENTRY_BYTES)) {
+                throw new ReadTooLargeException();
+            }
+            sortKeys = Arrays.copyOf(sortKeys, capacity);
+            buffer = Arrays.copyOf(buffer, capacity);
+        }
+
+        /** Returns a new array that holds the first {@link #size} values in the given order. */
+        private long[] permute(long[] values, int[] order, int capacity) {
+            long[] result = new long[capacity];
+            for (int i = 0; i < size; i++) {
+                result[i] = values[order[i]];
+            }
+            return result;
+        }
+
+        /** A stable bottom-up merge sort; the JDK cannot sort primitives with a comparator. */
+        private int[] sortedIndices() {
+            int[] from = new int[size];
+            int[] to = new int[size];
+            Arrays.setAll(from, i -> i);
+            for (int run = 1; run > 0 && run < size; run *= 2) {
+                for (long start = 0; start < size; start += 2L * run) {
+                    merge(from, to, (int) start, run);
+                }
+                int[] swap = from;
+                from = to;
+                to = swap;
+            }
+            return from;
+        }
+
+        private void merge(int[] from, int[] to, int start, int run) {
+            int middle = (int) Math.min(size, (long) start + run);
+            int end = (int) Math.min(size, (long) start + 2L * run);
+            int left = start;
+            int right = middle;
+            for (int i = start; i < end; i++) {
+                boolean takeLeft = left < middle && (right == end || compare(from[left], from[right]) <= 0);
+                to[i] = takeLeft ? from[left++] : from[right++];
+            }
+        }
+
+        private int compare(int a, int b) {
+            int order = Long.compare(sortKeys[a], sortKeys[b]);
+            if (order == 0 && query.sort().target() == RangeQuery.SortTarget.VALUE) {
+                order = new KvView(lookup.read(buffer[a])).compareValue(new KvView(lookup.read(buffer[b])));
+            }
+            return query.sort().order() == RangeQuery.SortOrder.DESCEND ? -order : order;
         }
     }
 }

@@ -4,6 +4,9 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.index.KeyBytes;
+import dev.nightjar.core.mvcc.index.KeyScan;
+
 /** What reads will come to, told before they are made. Any thread. */
 public final class ReadEstimate {
 
@@ -46,34 +49,12 @@ public final class ReadEstimate {
     /** Stops at the end of the chunk in which {@code keys} existing keys or over {@code enough} entries are seen. */
     private long countEntries(RangeQuery query, long keys, long enough) {
         try (ReadScope scope = store.openScope()) {
-            StoreState now = scope.state();
-            EntryCounter counter = new EntryCounter(query, now.publishedRevision());
-            while (!counter.isDone() && counter.keys < keys && counter.entries <= enough) {
-                long stamp = now.lock().readLock();
-                try {
-                    counter.readChunk(now.index());
-                } finally {
-                    now.lock().unlockRead(stamp);
-                }
+            byte[] end = KeyBytes.upperBound(query.key(), query.end());
+            KeyScan scan = new KeyScan(scope.index(), query.key(), end, scope.newestRevision(), 0);
+            while (!scan.isDone() && scan.count() < keys && scan.visitedEntries() <= enough) {
+                scan.lockAndReadChunk();
             }
-            return counter.entries;
-        }
-    }
-
-    private static final class EntryCounter extends EntryWalk {
-        private final long revision;
-        private long entries;
-        private long keys;
-
-        EntryCounter(RangeQuery query, long revision) {
-            super(query.key(), query.isSingleKey() ? KeyBytes.successor(query.key()) : RangeWalk.end(query.end()));
-            this.revision = revision;
-        }
-
-        @Override
-        void see(KeyIndex index, int page, int slot) {
-            entries++;
-            keys += index.addressAt(page, slot, revision) == 0 ? 0 : 1;
+            return scan.visitedEntries();
         }
     }
 
@@ -88,6 +69,6 @@ public final class ReadEstimate {
             keys = Math.min(
                     keys, store.range(query.atRevision(0).withCountOnly()).count());
         }
-        return Math.min(keys, Integer.MAX_VALUE) * SortedPlaces.ENTRY_BYTES;
+        return Math.min(keys, Integer.MAX_VALUE) * RangeCursor.SORT_ENTRY_BYTES;
     }
 }

@@ -4,50 +4,79 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.index.KeyIndex;
+import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.RecordStore;
+import dev.nightjar.core.storage.RefCount;
+import dev.nightjar.core.storage.StoredRecord;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The references that one read holds: to a {@link StoreState}, which keeps its index allocated, and to every snapshot
- * that the read has used, which keeps its segments mapped. Records read through a scope are valid until it is closed.
- * Thread-safe.
+ * The references that one read holds, comparable to a read transaction in etcd. An open scope keeps the index
+ * allocated, even after a snapshot install, and keeps mapped every segment that it has read from. Records read through
+ * it are valid until it is closed. Thread-safe.
  */
-final class ReadScope implements AutoCloseable {
-    private final StoreState state;
+final class ReadScope implements RangeReader.Source, AutoCloseable {
+
+    private final Factory factory;
 
     /** Usually one; more if the set of segments has changed during the read. Guarded by this. */
     private final List<RecordStore.Snapshot> snapshots = new ArrayList<>(1);
 
     private boolean closed;
 
-    private ReadScope(StoreState state) {
-        this.state = state;
+    private ReadScope(Factory factory) {
+        this.factory = factory;
     }
 
-    /** Opens a scope; returns null if the state has been replaced and its last reader is gone. */
-    static @Nullable ReadScope tryOpen(StoreState state) {
-        return state.references().tryRetain() ? new ReadScope(state) : null;
+    /** Returns the scope's factory, which also identifies the files that record addresses point into. */
+    Factory factory() {
+        return factory;
     }
 
-    /** Opens a scope on a state that the caller keeps alive. */
-    static ReadScope open(StoreState state) {
-        state.references().retain();
-        return new ReadScope(state);
+    KeyIndex index() {
+        return factory.index;
     }
 
-    StoreState state() {
-        return state;
+    PublishedState published() {
+        return factory.published;
     }
 
-    /** The records that are readable now. The scope closes the snapshot. */
+    /** See {@link Rows#raisedRevision}. */
+    long raisedRevision() {
+        return factory.rows.raisedRevision();
+    }
+
+    /** Returns a reader of the published state. */
+    RangeReader newReader(RangeQuery query) {
+        return new RangeReader(factory.index, factory.published, this, query);
+    }
+
+    @Override
+    public RecordStore.Places records() {
+        return log();
+    }
+
+    @Override
+    public long newestRevision() {
+        return factory.published.revision();
+    }
+
+    @Override
+    public int countNewest(byte[] from, byte @Nullable [] end) {
+        return factory.published.count(from, end);
+    }
+
+    /** Returns the records that are readable now. The scope closes the snapshot. */
+    @Override
     @SuppressWarnings("ReferenceEquality") // an unchanged snapshot is the same object
-    synchronized RecordStore.Snapshot snapshot() {
+    public synchronized RecordStore.Snapshot log() {
         if (closed) {
             throw new IllegalStateException("the read is closed");
         }
-        RecordStore.Snapshot current = state.records().snapshot();
+        RecordStore.Snapshot current = factory.records.snapshot();
         if (!snapshots.isEmpty() && snapshots.getLast() == current) {
             current.close();
         } else {
@@ -56,12 +85,32 @@ final class ReadScope implements AutoCloseable {
         return current;
     }
 
+    /**
+     * Returns the record of a key at a revision, or null if there is none or it has been compacted.
+     *
+     * @param hint the record's last known address, or 0; the index is consulted if a merge has moved the record
+     */
+    @Nullable
+    StoredRecord find(byte[] key, long revision, long hint) {
+        StoredRecord record = hint == 0 ? null : log().read(hint);
+        if (record != null) {
+            return record;
+        }
+        long stamp = index().lock().readLock();
+        try {
+            long address = index().find(key, revision);
+            return address == 0 ? null : log().read(address);
+        } finally {
+            index().lock().unlockRead(stamp);
+        }
+    }
+
     /** Opens another scope with the same references; returns null if this one is closed. */
     synchronized @Nullable ReadScope tryShare() {
         if (closed) {
             return null;
         }
-        ReadScope shared = open(state);
+        ReadScope shared = factory.open();
         for (RecordStore.Snapshot snapshot : snapshots) {
             snapshot.retain();
             shared.snapshots.add(snapshot);
@@ -87,7 +136,53 @@ final class ReadScope implements AutoCloseable {
                 snapshots.get(i).close();
             }
             snapshots.clear();
-            state.release();
+            factory.release();
+        }
+    }
+
+    /** Opens and counts the scopes of one set of files, so that it can be freed after its last reader. */
+    static final class Factory {
+
+        private final RecordStore records;
+        private final KeyIndex index;
+        private final Rows rows;
+        private final PublishedState published;
+
+        /** One reference per open scope, plus the store's own until {@link #retire}. */
+        private final RefCount references = new RefCount();
+
+        private volatile Runnable onLastRelease = () -> {};
+
+        Factory(RecordStore records, KeyIndex index, Rows rows, PublishedState published) {
+            this.records = records;
+            this.index = index;
+            this.rows = rows;
+            this.published = published;
+        }
+
+        /** Opens a scope; returns null if the factory has been retired and its last scope closed. */
+        @Nullable
+        ReadScope tryOpen() {
+            return references.tryRetain() ? new ReadScope(this) : null;
+        }
+
+        /** Opens a scope. The caller must hold another one, or otherwise exclude a concurrent {@link #retire}. */
+        ReadScope open() {
+            references.retain();
+            return new ReadScope(this);
+        }
+
+        /** Releases the store's reference. {@code action} runs on the thread that releases the last one. */
+        void retire(Runnable action) {
+            published.markReplaced();
+            onLastRelease = action;
+            release();
+        }
+
+        private void release() {
+            if (references.release()) {
+                onLastRelease.run();
+            }
         }
     }
 }

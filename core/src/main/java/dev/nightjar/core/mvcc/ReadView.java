@@ -4,9 +4,10 @@
  */
 package dev.nightjar.core.mvcc;
 
-import dev.nightjar.core.storage.RecordStore;
+import dev.nightjar.core.mvcc.index.KeyBytes;
 import java.util.Arrays;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
@@ -17,17 +18,30 @@ import org.jspecify.annotations.Nullable;
  * the compaction that it may delay; see {@link #holdsCompaction}. Thread-safe.
  */
 public final class ReadView implements AutoCloseable {
-
-    private final StoreState store;
     private final ReadScope scope;
     private final long revision;
     private final AtomicBoolean open = new AtomicBoolean(true);
 
-    /** Takes over the scope and a pin of the revision. */
-    ReadView(ReadScope scope, long revision) {
-        this.store = scope.state();
+    /** Takes ownership of the scope and of a pin on the revision. */
+    private ReadView(ReadScope scope, long revision) {
         this.scope = scope;
         this.revision = revision;
+    }
+
+    /** Opens a view as described at {@link MvccStore#view}, with a new scope on the same files as {@code parent}. */
+    static ReadView open(ReadScope parent, long revision) {
+        PublishedState published = parent.published();
+        long stamp = parent.index().lock().readLock();
+        try {
+            long pinned = revision == 0 ? published.revision() : revision;
+            if (pinned < published.compactedRevision()) {
+                throw new RevisionCompactedException(published.compactedRevision());
+            }
+            published.pin(pinned);
+            return new ReadView(parent.factory().open(), pinned);
+        } finally {
+            parent.index().lock().unlockRead(stamp);
+        }
     }
 
     /** Returns the oldest revision that the view can read. */
@@ -42,20 +56,20 @@ public final class ReadView implements AutoCloseable {
      */
     public ReadView from(long lowest) {
         if (lowest < revision) {
-            return store.view(lowest);
+            return open(scope, lowest);
         }
-        store.pins().pin(revision);
-        return new ReadView(ReadScope.open(store), revision);
+        scope.published().pin(revision);
+        return new ReadView(scope.factory().open(), revision);
     }
 
     /** Reads a range at a published revision. The result is valid until the view is closed. */
     public RangeResult range(RangeQuery query) {
-        return new RangeReader(store, new Source(scope, null), query).read();
+        return RangeCursor.readAll(scope.newReader(query).inView(revision, null));
     }
 
     /** Visits the keys of a range in key order, in constant memory, until the visitor returns false. */
     public void walk(RangeQuery query, Predicate<KvView> visitor) {
-        new RangeReader(store, new Source(scope, null), query).walk(visitor);
+        scope.newReader(query).inView(revision, null).forEach(visitor);
     }
 
     /**
@@ -65,62 +79,22 @@ public final class ReadView implements AutoCloseable {
      * @throws ReadTooLargeException if the budget is exhausted
      */
     public RangeCursor cursor(RangeQuery query, @Nullable ChangedKeys changed, ResponseBudget budget) {
-        ReadScope own = ReadScope.open(store);
-        return new RangeCursor(own, new Source(own, changed), query).measure(budget);
+        ReadScope cursorScope = scope.factory().open();
+        RangeReader reader = cursorScope.newReader(query).inView(revision, changed == null ? null : changed::contains);
+        return RangeCursor.open(reader, cursorScope, budget);
     }
 
     /** Returns whether this view delays a compaction. */
     public boolean holdsCompaction() {
-        return open.get() && store.hasPassed(revision);
+        return open.get() && scope.published().isObsolete(revision);
     }
 
     /** Releases the pinned revision. Idempotent. */
     @Override
     public void close() {
         if (open.getAndSet(false)) {
-            store.pins().unpin(revision);
+            scope.published().unpin(revision);
             scope.close();
-        }
-    }
-
-    /** The published state, with revisions that compaction has passed. */
-    private final class Source implements RangeReader.Source {
-        private final RangeReader.Source published;
-        private final @Nullable ChangedKeys changed;
-
-        Source(ReadScope scope, @Nullable ChangedKeys changed) {
-            this.published = new PublishedSource(scope);
-            this.changed = changed;
-        }
-
-        @Override
-        public RecordStore.Places addresses() {
-            return published.addresses();
-        }
-
-        @Override
-        public long newestRevision() {
-            return published.newestRevision();
-        }
-
-        @Override
-        public int countNewest(byte[] from, byte @Nullable [] end) {
-            return changed == null ? published.countNewest(from, end) : RangeWalk.UNKNOWN;
-        }
-
-        @Override
-        public RecordStore.@Nullable Snapshot log() {
-            return published.log();
-        }
-
-        @Override
-        public boolean keeps(long asked) {
-            return asked >= revision;
-        }
-
-        @Override
-        public @Nullable ChangedKeys changed() {
-            return changed;
         }
     }
 
@@ -146,9 +120,8 @@ public final class ReadView implements AutoCloseable {
 
         /** Adds a range; {@code end} is as in {@link RangeQuery}. */
         public void add(byte[] key, byte[] end) {
-            byte[] behind = end.length == 0 ? KeyBytes.successor(key) : RangeWalk.end(end);
             byte[] from = key;
-            byte[] to = behind == null ? UNBOUNDED : behind;
+            byte[] to = Objects.requireNonNullElse(KeyBytes.upperBound(key, end), UNBOUNDED);
             if (!isBefore(from, to)) {
                 return;
             }
@@ -167,7 +140,7 @@ public final class ReadView implements AutoCloseable {
 
         /** Returns whether the query's range overlaps these keys. */
         public boolean touches(RangeQuery query) {
-            byte[] end = query.isSingleKey() ? KeyBytes.successor(query.key()) : RangeWalk.end(query.end());
+            byte[] end = KeyBytes.upperBound(query.key(), query.end());
             Map.Entry<byte[], byte[]> before = ranges.floorEntry(query.key());
             byte[] next = ranges.ceilingKey(query.key());
             return (before != null && isBefore(query.key(), before.getValue()))

@@ -4,85 +4,96 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.index.ChangeWord;
+import dev.nightjar.core.mvcc.index.IndexScan;
+import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.StoredRecord;
-import java.util.Objects;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The changes that a store holds, as watchers read them. Any thread, but for {@link #kept}. Each call looks at one state
- * of the store, the newest; a change knows itself where its previous value is.
- */
+/** The store's {@link ChangeSource}. Each call reads the state that is published at that time. */
 final class StoreChanges implements ChangeSource {
-    private final MvccStore store;
 
-    StoreChanges(MvccStore store) {
-        this.store = store;
+    /** Limit of {@link #scanKeys}, which bounds the time that it holds the index's read lock. */
+    static final int MAX_KEY_CHANGES = 2000;
+
+    private final Supplier<ReadScope> scopes;
+    private final Supplier<PublishedState> published;
+    private final LongSupplier committedRevision;
+
+    StoreChanges(Supplier<ReadScope> scopes, Supplier<PublishedState> published, LongSupplier committedRevision) {
+        this.scopes = scopes;
+        this.published = published;
+        this.committedRevision = committedRevision;
     }
 
     @Override
     public long publishedRevision() {
-        return store.publishedRevision();
+        return published.get().revision();
     }
 
     @Override
     public long compactedRevision() {
-        return store.compactedRevision();
+        return published.get().compactedRevision();
     }
 
     @Override
     public long scan(long fromRevision, long toRevision, Visitor visitor) {
-        try (ReadScope scope = store.openScope()) {
-            // First the records, then the check: what compaction takes away later is still in the snapshot.
-            RecordStore.Snapshot snapshot = scope.snapshot();
-            if (fromRevision < scope.state().compactedRevision()) {
+        try (ReadScope scope = scopes.get()) {
+            // Take the snapshot before the check, so that it has whatever a later compaction removes.
+            RecordStore.Snapshot log = scope.log();
+            if (fromRevision < scope.published().compactedRevision()) {
                 return -1;
             }
-            return snapshot.scan(fromRevision, toRevision, record -> visitor.visit(new Change(record, scope)));
+            return log.scan(fromRevision, toRevision, record -> visitor.visit(new Change(record, scope)));
         }
     }
 
     @Override
     public long scanKeys(byte[] from, byte @Nullable [] end, long fromRevision, long toRevision, Visitor visitor) {
-        try (ReadScope scope = store.openScope()) {
-            StoreState state = scope.state();
-            KeyChanges changes = new KeyChanges(from, end, fromRevision, toRevision);
-            RecordStore.Snapshot snapshot;
-            long stamp = state.lock().readLock();
+        try (ReadScope scope = scopes.get()) {
+            KeyIndex index = scope.index();
+            ChangeScan changes = new ChangeScan(index, from, end, fromRevision, toRevision);
+            RecordStore.Snapshot log;
+            long stamp = index.lock().readLock();
             try {
-                if (fromRevision < state.compactedRevision()) {
+                if (fromRevision < scope.published().compactedRevision()) {
                     return -1;
                 }
-                if (!changes.find(state.index())) {
+                changes.readChunk();
+                if (!changes.isComplete()) {
                     return MANY;
                 }
-                snapshot = scope.snapshot();
+                log = scope.log();
             } finally {
-                state.lock().unlockRead(stamp);
+                index.lock().unlockRead(stamp);
             }
-            return changes.show(snapshot, scope, visitor);
+            return changes.deliver(log, record -> visitor.visit(new Change(record, scope)));
         }
     }
 
     @Override
     public @Nullable RevisionChanges revisions(long fromRevision, long toRevision) {
-        try (ReadScope scope = store.openScope()) {
-            RecordStore.Snapshot snapshot = scope.snapshot();
-            return fromRevision < scope.state().compactedRevision()
+        try (ReadScope scope = scopes.get()) {
+            RecordStore.Snapshot log = scope.log();
+            return fromRevision < scope.published().compactedRevision()
                     ? null
-                    : StoredRevision.tryOpen(scope, snapshot, fromRevision, toRevision);
+                    : LogIterator.tryOpen(scope, log, fromRevision, toRevision);
         }
     }
 
     @Override
     public Kept kept() {
-        ReadScope scope = store.openScope();
-        StoreState state = scope.state();
-        return new KeptHistory(
-                scope,
-                scope.snapshot(),
-                state.compactedRevision(),
-                state.batch().current().revision());
+        ReadScope scope = scopes.get();
+        return new RetainedLog(
+                scope, scope.log(), scope.published().compactedRevision(), committedRevision.getAsLong());
     }
 
     @Override
@@ -92,7 +103,7 @@ final class StoreChanges implements ChangeSource {
             return cached;
         }
         try (ReadScope scope = openScope(change)) {
-            StoredRecord record = ReplacedRecords.find(scope, change);
+            StoredRecord record = change.findPrevious(scope);
             return record == null ? null : record.body();
         }
     }
@@ -103,14 +114,167 @@ final class StoreChanges implements ChangeSource {
             return -1;
         }
         try (ReadScope scope = openScope(change)) {
-            StoredRecord record = ReplacedRecords.find(scope, change);
+            StoredRecord record = change.findPrevious(scope);
             return record == null ? -1 : record.bodyLength();
         }
     }
 
-    /** A change can outlive its state. The snapshot that replaced the state has the same history. */
+    /** A change can outlive its files. The snapshot that replaced them has the same history. */
     private ReadScope openScope(Change change) {
-        ReadScope origin = ReadScope.tryOpen(Objects.requireNonNull(change.origin()));
-        return origin == null ? store.openScope() : origin;
+        ReadScope origin = change.tryOpenOrigin();
+        return origin == null ? scopes.get() : origin;
+    }
+
+    /**
+     * Finds the changes of a key range in the index. The index has every change from the compacted revision on, since a
+     * transaction changes each key at most once.
+     */
+    private static final class ChangeScan extends IndexScan {
+
+        private record Location(long revision, long address) {}
+
+        private final long fromRevision;
+        private final long toRevision;
+        private final List<Location> found = new ArrayList<>();
+        private final ChangeVisitor collector = this::collect;
+
+        ChangeScan(KeyIndex index, byte[] from, byte @Nullable [] end, long fromRevision, long toRevision) {
+            super(index, from, end);
+            this.fromRevision = fromRevision;
+            this.toRevision = toRevision;
+        }
+
+        @Override
+        protected void visit(Entry entry) {
+            if (found.size() <= MAX_KEY_CHANGES) {
+                entry.forEachChange(fromRevision, toRevision, collector);
+            }
+        }
+
+        private boolean collect(long word, long address) {
+            found.add(new Location(ChangeWord.revision(word), address));
+            return found.size() <= MAX_KEY_CHANGES;
+        }
+
+        boolean isComplete() {
+            return isDone() && found.size() <= MAX_KEY_CHANGES;
+        }
+
+        /**
+         * Visits the records in order, reading one revision at a time. Returns the same as {@link ChangeHistory#scan}.
+         */
+        long deliver(RecordStore.Places records, Predicate<StoredRecord> visitor) {
+            found.sort(Comparator.comparingLong(Location::revision));
+            int next = 0;
+            while (next < found.size()) {
+                long revision = found.get(next).revision;
+                List<StoredRecord> transaction = new ArrayList<>();
+                for (; next < found.size() && found.get(next).revision == revision; next++) {
+                    transaction.add(RangeReader.read(records, found.get(next).address));
+                }
+                transaction.sort(Comparator.comparingInt(StoredRecord::sub));
+                for (StoredRecord record : transaction) {
+                    if (!visitor.test(record)) {
+                        return revision;
+                    }
+                }
+            }
+            return toRevision + 1;
+        }
+    }
+
+    /** Each read takes its own references, so the history can be closed while another thread scans it. */
+    private record RetainedLog(ReadScope scope, RecordStore.Snapshot log, long firstRevision, long publishedRevision)
+            implements Kept {
+
+        @Override
+        public long compactedRevision() {
+            return scope.isClosed() ? Long.MAX_VALUE : firstRevision;
+        }
+
+        @Override
+        public long scan(long fromRevision, long toRevision, Visitor visitor) {
+            try (ReadScope shared = scope.tryShare()) {
+                if (shared == null || fromRevision < firstRevision) {
+                    return -1;
+                }
+                return log.scan(fromRevision, toRevision, record -> visitor.visit(new Change(record, shared)));
+            }
+        }
+
+        @Override
+        public @Nullable RevisionChanges revisions(long fromRevision, long toRevision) {
+            return fromRevision < firstRevision ? null : LogIterator.tryOpen(scope, log, fromRevision, toRevision);
+        }
+
+        @Override
+        public void close() {
+            scope.close();
+        }
+    }
+
+    /** Iterates over one snapshot of the log. */
+    private static final class LogIterator implements RevisionChanges {
+
+        private final RecordStore.Snapshot snapshot;
+        private final ReadScope scope;
+        private final long fromRevision;
+        private final long toRevision;
+        private RecordStore.Cursor cursor;
+
+        private LogIterator(ReadScope scope, RecordStore.Snapshot snapshot, long fromRevision, long toRevision) {
+            this.snapshot = snapshot;
+            this.scope = scope;
+            this.fromRevision = fromRevision;
+            this.toRevision = toRevision;
+            cursor = snapshot.cursor(fromRevision, toRevision);
+        }
+
+        /** Takes its own references to a snapshot of the scope; returns null if the scope is closed. */
+        static @Nullable LogIterator tryOpen(
+                ReadScope scope, RecordStore.Snapshot snapshot, long fromRevision, long toRevision) {
+            ReadScope shared = scope.tryShare();
+            return shared == null ? null : new LogIterator(shared, snapshot, fromRevision, toRevision);
+        }
+
+        @Override
+        public @Nullable Change next() {
+            StoredRecord record = cursor.next();
+            return record == null ? null : new Change(record, scope);
+        }
+
+        @Override
+        public void restart() {
+            cursor = snapshot.cursor(fromRevision, toRevision);
+        }
+
+        @Override
+        public int previousLength(Change change) {
+            return readPrevious(change, record -> record == null ? -1 : record.bodyLength());
+        }
+
+        @Override
+        public byte @Nullable [] previous(Change change) {
+            return readPrevious(change, record -> record == null ? null : record.body());
+        }
+
+        private <T extends @Nullable Object> T readPrevious(Change change, Function<@Nullable StoredRecord, T> read) {
+            if (change.previousPlace() == 0) {
+                return read.apply(null);
+            }
+            StoredRecord record = snapshot.read(change.previousPlace());
+            if (record != null) {
+                return read.apply(record);
+            }
+            // Use a separate scope, so that a long response does not accumulate newer snapshots.
+            try (ReadScope lookup = scope.factory().open()) {
+                return read.apply(change.findPrevious(lookup));
+            }
+        }
+
+        @Override
+        public void close() {
+            scope.close();
+        }
     }
 }

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.index.ChangeWord;
+import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.StoredRecord;

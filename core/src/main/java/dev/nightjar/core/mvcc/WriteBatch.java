@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.index.IndexSnapshot;
 import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.FrameInfo;
@@ -11,13 +12,14 @@ import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.StoredRecord;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The writes since the last commit: the pending frame, its changes, and the resulting revisions. A batch holds any
  * number of transactions, row updates and compactions. Confined to the apply thread.
  */
-final class WriteBatch {
+final class WriteBatch implements IndexSnapshot.FrameCounter {
 
     /**
      * Limit on the changes that a commit returns. The watch cache holds no more by default, and watchers read the
@@ -27,9 +29,11 @@ final class WriteBatch {
 
     private final RecordStore records;
     private final Rows rows;
-    private final BatchGate gate;
+    private final ReadScope.Factory scopes;
+    private final AtomicLong bytesInUse;
+    private final Runnable beforeFirstWrite;
     private @Nullable Frame frame;
-    private @Nullable WriteTxn transaction;
+    private boolean inTransaction;
 
     /** Keeps the records that the transaction has read mapped; opened on first use. */
     private @Nullable ReadScope scope;
@@ -40,24 +44,31 @@ final class WriteBatch {
     private long omittedRevision;
 
     private FrameInfo current;
-    /** Frames begun and written since startup. A frame is counted as begun before it affects the index or rows. */
     private volatile long framesBegun;
 
     private volatile long framesWritten;
 
-    /** @param gate to be left by whoever publishes */
-    WriteBatch(RecordStore records, Rows rows, BatchGate gate) {
-        this.gate = gate;
+    WriteBatch(
+            RecordStore records,
+            Rows rows,
+            ReadScope.Factory scopes,
+            AtomicLong bytesInUse,
+            Runnable beforeFirstWrite) {
         this.records = records;
         this.rows = rows;
+        this.scopes = scopes;
+        this.bytesInUse = bytesInUse;
+        this.beforeFirstWrite = beforeFirstWrite;
         this.current = records.last();
     }
 
-    long framesBegun() {
+    @Override
+    public long framesBegun() {
         return framesBegun;
     }
 
-    long framesWritten() {
+    @Override
+    public long framesWritten() {
         return framesWritten;
     }
 
@@ -66,30 +77,24 @@ final class WriteBatch {
         return current;
     }
 
-    WriteTxn begin(StoreState store) {
-        if (transaction != null) {
-            throw new IllegalStateException("the transaction before has not ended");
-        }
-        WriteTxn begun = new WriteTxn(store, current.revision());
-        transaction = begun;
-        return begun;
+    /** Starts a transaction and returns its base revision. */
+    long beginTransaction() {
+        requireBetweenTransactions();
+        inTransaction = true;
+        return current.revision();
     }
 
-    void ended(WriteTxn ended) {
-        if (transaction != ended) {
-            throw new IllegalStateException("not the open transaction");
-        }
-        transaction = null;
+    void endTransaction(long revision) {
+        inTransaction = false;
         closeScope();
-        current = new FrameInfo(
-                current.appliedIndex(), current.appliedTerm(), ended.revision(), current.compactedRevision());
+        current = new FrameInfo(current.appliedIndex(), current.appliedTerm(), revision, current.compactedRevision());
     }
 
     /** Returns the pending frame, beginning one if necessary. */
     Frame frame() {
         Frame begun = frame;
         if (begun == null) {
-            gate.enter();
+            beforeFirstWrite.run();
             begun = records.begin();
             frame = begun;
             framesBegun = framesWritten + 1;
@@ -97,20 +102,21 @@ final class WriteBatch {
         return begun;
     }
 
-    /** Whether changes of a revision are listed. */
-    boolean lists(long revision) {
-        return revision > omittedRevision;
-    }
-
-    void changed(Change change) {
-        listedBytes += change.chargedBytes();
-        if (listedBytes > MAX_LISTED_BYTES) {
-            omittedRevision = change.revision();
-            changes = new ArrayList<>();
-            listedBytes = 0;
-        } else {
-            changes.add(change);
+    /** Accounts for the change that has just been appended to the pending frame at {@code address}. */
+    void addChange(long revision, boolean delete, byte[] key, long address, long previousAddress) {
+        Frame pending = frame();
+        if (revision > omittedRevision) {
+            Change change = new Change(revision, delete, key, pending.body(address), previousAddress, scopes);
+            listedBytes += change.chargedBytes();
+            if (listedBytes > MAX_LISTED_BYTES) {
+                omittedRevision = revision;
+                changes = new ArrayList<>();
+                listedBytes = 0;
+            } else {
+                changes.add(change);
+            }
         }
+        bytesInUse.addAndGet(pending.nextPlace() - address);
     }
 
     long uncommittedBytes() {
@@ -174,26 +180,43 @@ final class WriteBatch {
     }
 
     boolean isCommitted() {
-        return transaction == null && frame == null;
+        return !inTransaction && frame == null;
     }
 
     private void requireBetweenTransactions() {
-        if (transaction != null) {
-            throw new IllegalStateException("a transaction has not ended");
+        if (inTransaction) {
+            throw new IllegalStateException("a transaction is still open");
         }
     }
 
     void requireCommitted() {
         requireBetweenTransactions();
         if (frame != null) {
-            throw new IllegalStateException("there are changes that have not been committed");
+            throw new IllegalStateException("the batch has uncommitted changes");
         }
     }
 
-    /** The scope of the apply thread's reads, closed at the end of each transaction and by each commit. */
-    ReadScope scope(StoreState store) {
+    /** Returns a lookup for all records, including those in the pending frame. */
+    RecordStore.Places records() {
+        Frame pending = frame;
+        RecordStore.Places log = scope().log();
+        return pending == null ? log : address -> pending.contains(address) ? pending.read(address) : log.read(address);
+    }
+
+    /** Returns the key-value that a change in this batch replaced, given its address at the time of the change. */
+    KvView readPrevious(byte[] key, long changeRevision, long address) {
+        StoredRecord record = frame != null && frame.contains(address)
+                ? frame.read(address)
+                : scope().find(key, changeRevision - 1, address);
+        if (record == null) {
+            throw new IllegalStateException("no previous record at address " + Long.toHexString(address));
+        }
+        return new KvView(record);
+    }
+
+    private ReadScope scope() {
         if (scope == null) {
-            scope = ReadScope.open(store);
+            scope = scopes.open();
         }
         return scope;
     }
@@ -203,19 +226,5 @@ final class WriteBatch {
             scope.close();
             scope = null;
         }
-    }
-
-    /** Finds records wherever they are now, also in the frame under construction. */
-    RecordStore.Places addresses(StoreState store) {
-        Frame open = frame;
-        RecordStore.Places written = scope(store).snapshot();
-        return open == null ? written : address -> open.contains(address) ? open.read(address) : written.read(address);
-    }
-
-    /** The record of a place in the frame under construction, null if it is not there. */
-    @Nullable
-    StoredRecord uncommitted(long address) {
-        Frame open = frame;
-        return open != null && open.contains(address) ? open.read(address) : null;
     }
 }

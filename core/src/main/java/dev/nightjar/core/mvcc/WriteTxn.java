@@ -4,6 +4,10 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.index.ChangeWord;
+import dev.nightjar.core.mvcc.index.KeyBytes;
+import dev.nightjar.core.mvcc.index.KeyIndex;
+import dev.nightjar.core.mvcc.index.KeyScan;
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.Frame.RecordFields;
 import dev.nightjar.core.storage.RecordStore;
@@ -24,7 +28,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WriteTxn {
 
-    private final StoreState store;
+    private final WriteBatch batch;
+    private final KeyIndex index;
+    private final PublishedState published;
     private final long baseRevision;
     private final RecordFields fields = new RecordFields();
     private int nextSub;
@@ -33,9 +39,11 @@ public final class WriteTxn {
     private long previousAddress;
     private boolean ended;
 
-    WriteTxn(StoreState store, long baseRevision) {
-        this.store = store;
-        this.baseRevision = baseRevision;
+    WriteTxn(WriteBatch batch, KeyIndex index, PublishedState published) {
+        this.batch = batch;
+        this.index = index;
+        this.published = published;
+        this.baseRevision = batch.beginTransaction();
     }
 
     /** Returns the revision before this transaction. */
@@ -55,12 +63,12 @@ public final class WriteTxn {
 
     /** Returns the newest value of a key, including this transaction's writes, or null if the key does not exist. */
     public @Nullable KvView get(byte[] key) {
-        long stamp = store.lock().readLock();
+        long stamp = index.lock().readLock();
         try {
-            long address = store.index().find(key, revision());
-            return address == 0 ? null : RangeReader.view(store.batch().addresses(store), address);
+            long address = index.find(key, revision());
+            return address == 0 ? null : new KvView(RangeReader.read(batch.records(), address));
         } finally {
-            store.lock().unlockRead(stamp);
+            index.lock().unlockRead(stamp);
         }
     }
 
@@ -71,12 +79,12 @@ public final class WriteTxn {
      * @throws FutureRevisionException if the revision is above {@link #revision}
      */
     public RangeResult range(RangeQuery query) {
-        return new RangeReader(store, new OwnSource(), query).read();
+        return RangeCursor.readAll(new RangeReader(index, published, new TxnSource(), query));
     }
 
     /** Visits the keys of a range in key order, in constant memory, until the visitor returns false. */
     public void walk(RangeQuery query, Predicate<KvView> visitor) {
-        new RangeReader(store, new OwnSource(), query).walk(visitor);
+        new RangeReader(index, published, new TxnSource(), query).forEach(visitor);
     }
 
     /**
@@ -87,38 +95,38 @@ public final class WriteTxn {
      * @param lease 0 for none
      */
     public void put(byte[] key, ByteBuffer value, long lease) {
-        Frame frame = begin(key);
+        Frame frame = beginWrite(key);
         long revision = baseRevision + 1;
-        KeyIndex index = store.index();
-        long stamp = store.lock().writeLock();
+        long stamp = index.lock().writeLock();
         try {
             index.put(key, ChangeWord.put(revision, lease != 0), frame.nextPlace());
-            onIndexUpdated(key, index);
-            fields.createRevision = index.createRevision;
-            fields.version = Integer.toUnsignedLong(index.version);
+            onIndexUpdated(key);
+            fields.createRevision = index.createRevision();
+            fields.version = Integer.toUnsignedLong(index.version());
             fields.lease = lease;
             index.setLength(Frame.putLength(fields, key, value.remaining()));
         } finally {
-            store.lock().unlockWrite(stamp);
+            index.lock().unlockWrite(stamp);
         }
-        if (index.version == KeyIndex.SATURATED_VERSION) {
-            fields.version = store.replaced(key, revision, previousAddress).version() + 1;
+        if (index.version() == KeyIndex.SATURATED_VERSION) {
+            fields.version = batch.readPrevious(key, revision, previousAddress).version() + 1;
         }
         long address = frame.nextPlace();
         frame.put(fields, key, value);
-        changed(frame, false, key, address);
+        batch.addChange(revision, false, key, address, previousAddress);
         nextSub++;
     }
 
     /** Returns the key-value that the last {@link #put} replaced, or null if it created the key. */
     public @Nullable KvView previous() {
-        return previousAddress == 0 ? null : store.replaced(previousKey, baseRevision + 1, previousAddress);
+        return previousAddress == 0 ? null : batch.readPrevious(previousKey, baseRevision + 1, previousAddress);
     }
 
     /** Returns the lease that the key of the last {@link #put} had before, or 0. Reads a record only if it had one. */
     public long previousLease() {
         return ChangeWord.isLeased(previousWord)
-                ? store.replaced(previousKey, baseRevision + 1, previousAddress).lease()
+                ? batch.readPrevious(previousKey, baseRevision + 1, previousAddress)
+                        .lease()
                 : 0;
     }
 
@@ -132,25 +140,16 @@ public final class WriteTxn {
         if (end.length == 0) {
             return tombstoneBytes(key);
         }
-        KeyScan scan = new KeyScan(key, RangeWalk.end(end), revision(), Long.MAX_VALUE, true);
+        KeyScan scan = scanKeys(key, end, revision());
         long bytes = 0;
         while (!scan.isDone() && bytes <= maxBytes) {
             scan.clear();
-            readChunk(scan);
+            scan.lockAndReadChunk();
             for (int i = 0; i < scan.size(); i++) {
                 bytes += tombstoneBytes(scan.key(i));
             }
         }
         return bytes;
-    }
-
-    private void readChunk(KeyScan scan) {
-        long stamp = store.lock().readLock();
-        try {
-            scan.readChunk(store.index());
-        } finally {
-            store.lock().unlockRead(stamp);
-        }
     }
 
     /** Returns the bytes that deleting one key writes. */
@@ -160,18 +159,13 @@ public final class WriteTxn {
 
     /** Deletes all keys in a range; {@code end} is as in {@link RangeQuery}. */
     public DeleteResult delete(byte[] key, byte[] end) {
-        DeleteResult result = new DeleteResult(store);
-        KeyScan scan = new KeyScan(
-                key,
-                end.length == 0 ? KeyBytes.successor(key) : RangeWalk.end(end),
-                baseRevision + 1,
-                Long.MAX_VALUE,
-                true);
+        DeleteResult result = new DeleteResult(batch);
+        KeyScan scan = scanKeys(key, end, baseRevision + 1);
         while (!scan.isDone()) {
-            readChunk(scan);
+            scan.lockAndReadChunk();
             for (int i = 0; i < scan.size(); i++) {
                 long address = deleteOne(scan.key(i));
-                result.add(store.batch().frame(), address, previousWord);
+                result.add(batch.frame(), address, previousWord);
             }
             scan.clear();
         }
@@ -185,39 +179,42 @@ public final class WriteTxn {
         var _ = deleteOne(key);
     }
 
+    private KeyScan scanKeys(byte[] key, byte[] end, long revision) {
+        return new KeyScan(index, key, KeyBytes.upperBound(key, end), revision, Long.MAX_VALUE).withKeys();
+    }
+
     /** Deletes one key and returns the address of its tombstone. */
     private long deleteOne(byte[] key) {
-        Frame frame = begin(key);
+        Frame frame = beginWrite(key);
         long revision = baseRevision + 1;
-        KeyIndex index = store.index();
-        long stamp = store.lock().writeLock();
+        long stamp = index.lock().writeLock();
         try {
             index.delete(key, revision, frame.nextPlace());
-            onIndexUpdated(key, index);
+            onIndexUpdated(key);
         } finally {
-            store.lock().unlockWrite(stamp);
+            index.lock().unlockWrite(stamp);
         }
         long address = frame.nextPlace();
         frame.tombstone(fields, key);
-        changed(frame, true, key, address);
+        batch.addChange(revision, true, key, address, previousAddress);
         nextSub++;
         return address;
     }
 
-    private Frame begin(byte[] key) {
+    private Frame beginWrite(byte[] key) {
         if (ended || key.length == 0) {
             throw new IllegalStateException(ended ? "the transaction has ended" : "the key is empty");
         }
-        return store.batch().frame();
+        return batch.frame();
     }
 
     /** Captures the result of an index update. Requires the write lock. */
-    private void onIndexUpdated(byte[] key, KeyIndex index) {
+    private void onIndexUpdated(byte[] key) {
         previousKey = key;
-        previousWord = index.previousWord;
-        previousAddress = index.previousAddress;
-        if (index.liveDelta != 0) {
-            store.unpublished().add(key, index.liveDelta);
+        previousWord = index.previousWord();
+        previousAddress = index.previousAddress();
+        if (index.liveDelta() != 0) {
+            published.addUnpublished(key, index.liveDelta());
         }
         fields.revision = baseRevision + 1;
         fields.sub = nextSub;
@@ -225,28 +222,19 @@ public final class WriteTxn {
         fields.previousPlace = previousAddress;
     }
 
-    /** Tells the batch of the change whose record lies at a place of its frame. */
-    private void changed(Frame frame, boolean delete, byte[] key, long address) {
-        long revision = baseRevision + 1;
-        if (store.batch().lists(revision)) {
-            store.batch().changed(new Change(revision, delete, key, frame.body(address), previousAddress, store));
-        }
-        store.written(frame.nextPlace() - address);
-    }
-
     /** Ends the transaction. Its changes are written by the next {@link MvccStore#commit}. */
     public void end() {
         if (!ended) {
             ended = true;
-            store.batch().ended(this);
+            batch.endTransaction(revision());
         }
     }
 
     /** The state that the transaction's reads see, including its own writes. */
-    private final class OwnSource implements RangeReader.Source {
+    private final class TxnSource implements RangeReader.Source {
         @Override
-        public RecordStore.Places addresses() {
-            return store.batch().addresses(store);
+        public RecordStore.Places records() {
+            return batch.records();
         }
 
         @Override
@@ -256,7 +244,7 @@ public final class WriteTxn {
 
         @Override
         public int countNewest(byte[] from, byte @Nullable [] end) {
-            return store.index().count(from, end);
+            return index.count(from, end);
         }
 
         @Override
@@ -274,18 +262,18 @@ public final class WriteTxn {
      */
     public static final class DeleteResult implements Iterable<DeleteResult.DeletedKey> {
 
-        private final StoreState store;
+        private final WriteBatch batch;
         private final BitSet leased = new BitSet();
         private @Nullable Frame frame;
         private long firstAddress;
         private int count;
 
-        DeleteResult(StoreState store) {
-            this.store = store;
+        private DeleteResult(WriteBatch batch) {
+            this.batch = batch;
         }
 
         /** Adds the next key, given its tombstone's address and its previous change word. */
-        void add(Frame onIndexUpdated, long address, long previousWord) {
+        private void add(Frame onIndexUpdated, long address, long previousWord) {
             if (count == 0) {
                 frame = onIndexUpdated;
                 firstAddress = address;
@@ -332,7 +320,7 @@ public final class WriteTxn {
 
             /** Returns the key-value that was deleted. */
             public KvView previous() {
-                return store.replaced(tombstone.key(), tombstone.revision(), tombstone.previousPlace());
+                return batch.readPrevious(tombstone.key(), tombstone.revision(), tombstone.previousPlace());
             }
         }
 

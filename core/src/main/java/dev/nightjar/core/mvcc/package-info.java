@@ -3,12 +3,19 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * Keys with their history: every change makes a revision, and the state at any revision that has not been compacted can
- * be read. An index in memory ({@link dev.nightjar.core.mvcc.KeyIndex}) leads from a key to places of records in
- * {@link dev.nightjar.core.storage}.
+ * The multi-version key-value store, modeled on etcd's {@code mvcc} package. Every write transaction creates a
+ * revision, and any revision that has not been compacted can be read. Records are kept in the log of
+ * {@code core.storage} and found through the in-memory {@code core.mvcc.index}. Start reading at
+ * {@link dev.nightjar.core.mvcc.MvccStore}.
  *
- * <p>The apply thread writes; any thread reads at the published revision; one maintenance thread compacts. Depends on
- * core.storage only. Start reading at {@link dev.nightjar.core.mvcc.MvccStore}.
+ * <ul>
+ *   <li>Writes, on the apply thread: {@code WriteTxn} and {@code WriteBatch}.
+ *   <li>Reads, on any thread: {@code ReadView}, {@code RangeReader} and {@code RangeCursor}. {@code PublishedState}
+ *       defines what they see, and a {@code ReadScope} keeps it alive.
+ *   <li>History for watchers: {@code ChangeSource} and {@code Change}.
+ *   <li>Compaction, on the maintenance thread: {@code Compaction}.
+ *   <li>Hashes and backups, in etcd's format: {@code KvHash}, {@code PinnedHistory} and {@code EtcdRecord}.
+ * </ul>
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.core.mvcc;

@@ -12,6 +12,7 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.log;
 import static dev.nightjar.core.mvcc.StoreTestUtil.merge;
 import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 import static dev.nightjar.core.mvcc.StoreTestUtil.putMany;
+import static dev.nightjar.core.mvcc.StoreTestUtil.writeSnapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -57,13 +58,6 @@ public final class CheckedStore {
         put(store, "behind", "the image");
         put(store, "000007", "again");
         delete(store, "000008");
-    }
-
-    public static void writeSnapshot(MvccStore store) throws IOException {
-        boolean more = true;
-        while (more) {
-            more = store.compaction().imageStep();
-        }
     }
 
     /** Checks the store and asserts that no file changed. */

@@ -20,6 +20,8 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.text;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.core.mvcc.index.IndexCompaction;
+import dev.nightjar.core.mvcc.index.IndexScan;
 import dev.nightjar.core.storage.HostileFileSystem;
 import dev.nightjar.core.storage.MemoryRecordStore;
 import dev.nightjar.core.storage.RecordStore;
@@ -196,29 +198,30 @@ class CompactionTest {
             put(store, "a", "1");
             put(store, "a", "2");
             put(store, "a", "3");
-            store.state().pins().pin(2);
+            store.state().published.pin(2);
             store.compact(4);
             commit(store);
             assertThat(compactAll(store)).isEqualTo(2);
-            assertThat(store.state().index().find(bytes("a"), 2)).isNotZero();
-            store.state().pins().unpin(2);
+            assertThat(store.state().index.find(bytes("a"), 2)).isNotZero();
+            store.state().published.unpin(2);
             assertThat(compactAll(store)).isEqualTo(4);
-            assertThat(store.state().index().find(bytes("a"), 2)).isZero();
+            assertThat(store.state().index.find(bytes("a"), 2)).isZero();
         }
     }
 
     @Test
     void read_keeps_its_revision_when_compacted_between_chunks() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
-            int count = 2 * KeyScan.CHUNK_ENTRIES;
+            int count = 2 * IndexScan.CHUNK_ENTRIES;
             putMany(store, count, "old");
-            RangeReader.Source intercepted = interceptFirstRead(new PublishedSource(store.openScope()), () -> {
+            RangeReader.Source intercepted = interceptFirstRead(store.openScope(), () -> {
                 putMany(store, count, "new");
                 store.compact(store.currentRevision());
                 commit(store);
                 compactAll(store);
             });
-            RangeResult result = new RangeReader(store.state(), intercepted, all()).read();
+            RangeResult result = RangeCursor.readAll(
+                    new RangeReader(store.state().index, store.state().published, intercepted, all()));
             assertThat(result.count()).isEqualTo(count);
             assertThat(result.kvs())
                     .hasSize(count)
@@ -233,14 +236,14 @@ class CompactionTest {
             private boolean intercepted;
 
             @Override
-            public RecordStore.Places addresses() {
-                RecordStore.Places addresses = source.addresses();
+            public RecordStore.Places records() {
+                RecordStore.Places records = source.records();
                 return address -> {
                     if (!intercepted) {
                         intercepted = true;
                         action.run();
                     }
-                    return addresses.read(address);
+                    return records.read(address);
                 };
             }
 

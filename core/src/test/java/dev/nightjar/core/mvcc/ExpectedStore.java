@@ -85,11 +85,7 @@ final class ExpectedStore {
 
     private static List<String> actual(RangeResult result) {
         return result.kvs().stream()
-                .map(kv -> {
-                    byte[] copy = new byte[kv.encodedLength()];
-                    kv.copyEncoded(copy, 0, copy.length);
-                    return HexFormat.of().formatHex(copy);
-                })
+                .map(kv -> HexFormat.of().formatHex(kv.toByteArray(false)))
                 .toList();
     }
 

@@ -7,15 +7,16 @@ package dev.nightjar.core.mvcc;
 import static dev.nightjar.core.mvcc.CheckedStore.SNAPSHOT;
 import static dev.nightjar.core.mvcc.CheckedStore.corruptions;
 import static dev.nightjar.core.mvcc.CheckedStore.createStore;
-import static dev.nightjar.core.mvcc.CheckedStore.writeSnapshot;
 import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
 import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
 import static dev.nightjar.core.mvcc.StoreTestUtil.log;
 import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 import static dev.nightjar.core.mvcc.StoreTestUtil.putMany;
+import static dev.nightjar.core.mvcc.StoreTestUtil.writeSnapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.mvcc.offline.IndexComparison;
+import dev.nightjar.core.mvcc.index.KeyIndex;
+import dev.nightjar.core.mvcc.offline.StoreCheck;
 import dev.nightjar.core.storage.HostileFileSystem;
 import java.io.IOException;
 import org.junit.jupiter.api.Tag;
@@ -56,11 +57,9 @@ class IndexSnapshotCheckTest {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putMany(store, 40, "v");
             put(store, "000003", "w");
-            KeyIndex index = store.state().index();
-            TreePath path = new TreePath();
-            int page = path.descend(index.root(), bytes("000003"));
-            int slot = index.pages().find(page, bytes("000003"));
-            index.pages().setVersion(page, slot, 9);
+            KeyIndex index = store.state().index;
+            byte[] key = bytes("000003");
+            index.restore(key, index.wordOf(key, 3), index.find(key, 3), 2, 9);
             writeSnapshot(store);
         }
         assertThat(corruptions(files))
@@ -74,15 +73,15 @@ class IndexSnapshotCheckTest {
     void extra_keys_are_reported_up_to_a_limit() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             put(store, "known", "v");
-            KeyIndex index = store.state().index();
-            for (int i = 0; i < 2 * IndexComparison.MAX_DIFFERENCES; i++) {
+            KeyIndex index = store.state().index;
+            for (int i = 0; i < 2 * StoreCheck.MAX_DIFFERENCES; i++) {
                 index.put(bytes("z" + i), 2, index.find(bytes("known"), 2));
             }
             writeSnapshot(store);
         }
         assertThat(corruptions(files))
-                .hasSize(IndexComparison.MAX_DIFFERENCES)
-                .allMatch(finding -> finding.what().contains("which the log has not"));
+                .hasSize(StoreCheck.MAX_DIFFERENCES)
+                .allMatch(finding -> finding.what().contains("but not in the log"));
     }
 
     @Test
@@ -90,7 +89,7 @@ class IndexSnapshotCheckTest {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             store.putRow(3, bytes("id"), bytes("body"));
             commit(store);
-            store.state().rows().remove(3, bytes("id"));
+            store.state().rows.remove(3, bytes("id"));
             writeSnapshot(store);
         }
         assertThat(corruptions(files))

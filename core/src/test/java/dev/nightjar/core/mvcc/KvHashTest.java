@@ -137,8 +137,9 @@ class KvHashTest {
         try (MvccStore store = MvccStore.open(records)) {
             put(store, "a", "1");
             for (long maxBytes : List.of(records.sizeBytes(), records.sizeBytes() - 1)) {
-                CompactionHashes hashes = new CompactionHashes(store.state(), records, maxBytes);
-                hashes.asked(-1, -1);
+                CompactionHashes hashes =
+                        new CompactionHashes(store.state().scopes, store.state().published, records, maxBytes);
+                hashes.onCompact(-1, -1);
                 boolean more = true;
                 while (more) {
                     more = hashes.step(-1, Long.MAX_VALUE);
@@ -152,10 +153,10 @@ class KvHashTest {
     void canceled_hash_releases_its_pin() throws IOException {
         try (MvccStore store = MvccStore.open(new MemoryRecordStore())) {
             for (int i = 0; i < 3; i++) {
-                put(store, "k" + i, "x".repeat((int) HashWalk.STEP_BYTES));
+                put(store, "k" + i, "x".repeat((int) KvHash.Hasher.STEP_BYTES));
             }
             assertThatThrownBy(() -> store.hash(0, () -> true)).isInstanceOf(CancellationException.class);
-            assertThat(store.state().pins().lowest(Long.MAX_VALUE)).isEqualTo(Long.MAX_VALUE);
+            assertThat(store.pinnedRevisions()).isZero();
         }
     }
 
@@ -164,7 +165,7 @@ class KvHashTest {
         HostileFileSystem files = new HostileFileSystem();
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             for (int i = 0; i < 40; i++) {
-                put(store, "k" + i % 4, "x".repeat((int) HashWalk.STEP_BYTES / 10));
+                put(store, "k" + i % 4, "x".repeat((int) KvHash.Hasher.STEP_BYTES / 10));
             }
             KvHash before = store.hash(30, NEVER);
             AtomicLong polls = new AtomicLong();

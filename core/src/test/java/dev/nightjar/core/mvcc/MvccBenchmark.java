@@ -65,9 +65,6 @@ final class MvccBenchmark {
         for (int round = 0; round < 2; round++) {
             puts(store, round);
         }
-        out.printf(
-                "index, bytes per key outside the heap: %.1f%n",
-                (double) store.state().index().pages().memoryBytes() / keys);
         reads(store);
         replay(store);
         compact(store);
@@ -203,7 +200,7 @@ final class MvccBenchmark {
 
     private void copyAll(List<KvView> kvs, byte[] target) {
         for (KvView view : kvs) {
-            view.copyEncoded(target, 0, view.encodedLength());
+            view.encoded().get(target, 0, view.encodedLength());
             sum += target[0];
         }
     }
@@ -237,7 +234,7 @@ final class MvccBenchmark {
         });
         out.printf("longest step, us: %d; bytes in use %d -> %d%n", longest[0] / 1000, before, store.sizeInUseBytes());
         long size = store.sizeBytes();
-        report("packing, ms", 1_000_000, () -> {
+        report("segment merges, ms", 1_000_000, () -> {
             boolean more = true;
             while (more) {
                 more = store.compaction().packStep(false);

@@ -12,6 +12,8 @@ import dev.nightjar.core.mvcc.RangeQuery.RevisionFilter;
 import dev.nightjar.core.mvcc.RangeQuery.SortOrder;
 import dev.nightjar.core.mvcc.RangeQuery.SortTarget;
 import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
+import dev.nightjar.core.mvcc.index.IndexScan;
+import dev.nightjar.core.mvcc.index.KeyBytes;
 import dev.nightjar.core.storage.HostileFileSystem;
 import dev.nightjar.core.storage.MemoryRecordStore;
 import dev.nightjar.core.storage.RecordStore;
@@ -309,7 +311,7 @@ class MvccStoreModelTest {
         List<Change> seen = new ArrayList<>();
         long reached = store.changes().scanKeys(from, end, first, last, seen::add);
         if (reached == ChangeSource.MANY) {
-            assertThat(keys.size()).as("few keys with few changes").isGreaterThan(EntryWalk.CHUNK_ENTRIES);
+            assertThat(keys.size()).as("few keys with few changes").isGreaterThan(IndexScan.CHUNK_ENTRIES);
             return;
         }
         assertThat(reached).isEqualTo(last + 1);
@@ -373,9 +375,7 @@ class MvccStoreModelTest {
         byte[] withoutValue = KeyValues.encode(new Model.Entry(
                 expected.key(), new byte[0], expected.create(), expected.mod(), expected.version(), expected.lease()));
         assertThat(view.encoded().limit(view.encodedLengthWithoutValue())).isEqualTo(ByteBuffer.wrap(withoutValue));
-        byte[] copy = new byte[view.encodedLength()];
-        view.copyEncoded(copy, 0, copy.length);
-        assertThat(copy).isEqualTo(encoded);
+        assertThat(view.toByteArray(false)).isEqualTo(encoded);
     }
 
     @Test

@@ -21,6 +21,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
+import dev.nightjar.core.mvcc.index.KeyBytes;
 import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.Frame.RecordFields;
@@ -96,14 +97,14 @@ class MvccStoreTest {
     void key_scan_finds_changes_up_to_its_limit() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             byte[] end = KeyBytes.successor(bytes("a"));
-            for (int i = 0; i < KeyChanges.MOST_CHANGES; i++) {
+            for (int i = 0; i < StoreChanges.MAX_KEY_CHANGES; i++) {
                 put(store, "a", "");
             }
             List<Change> seen = new ArrayList<>();
             long last = store.publishedRevision();
             assertThat(store.changes().scanKeys(bytes("a"), end, 2, last, seen::add))
                     .isEqualTo(last + 1);
-            assertThat(seen).hasSize(KeyChanges.MOST_CHANGES);
+            assertThat(seen).hasSize(StoreChanges.MAX_KEY_CHANGES);
             assertThat(store.changes().scanKeys(bytes("a"), end, 2, last, change -> change.revision() < 10))
                     .isEqualTo(10);
             put(store, "a", "");

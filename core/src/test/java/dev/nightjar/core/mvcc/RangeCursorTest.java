@@ -275,11 +275,11 @@ class RangeCursorTest {
             putMany(store, 1000, "value");
             ReadEstimate estimate = new ReadEstimate(store);
             RangeQuery sorted = all().withSort(SortTarget.VALUE, SortOrder.DESCEND);
-            assertThat(estimate.sortBytes(sorted.withLimit(5))).isEqualTo(10L * SortedPlaces.ENTRY_BYTES);
+            assertThat(estimate.sortBytes(sorted.withLimit(5))).isEqualTo(10L * RangeCursor.SORT_ENTRY_BYTES);
             for (long limit : new long[] {0, 500, 1000, 1L << 31, 1L << 62, Long.MAX_VALUE}) {
                 assertThat(estimate.sortBytes(sorted.withLimit(limit)))
                         .as("limit %d", limit)
-                        .isEqualTo(1000L * SortedPlaces.ENTRY_BYTES);
+                        .isEqualTo(1000L * RangeCursor.SORT_ENTRY_BYTES);
             }
         }
     }
@@ -394,7 +394,7 @@ class RangeCursorTest {
     @Test
     void counts_stay_exact_when_unpublished_keys_overflow() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
-            int keys = UnpublishedCounts.MAX_KEYS + 10;
+            int keys = PublishedState.MAX_UNPUBLISHED_KEYS + 10;
             putMany(store, keys, "v");
             WriteTxn txn = store.begin();
             txn.delete(bytes("000000"), bytes("000005"));

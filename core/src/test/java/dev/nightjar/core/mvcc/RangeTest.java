@@ -15,6 +15,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.core.mvcc.RangeQuery.RevisionFilter;
 import dev.nightjar.core.mvcc.RangeQuery.SortOrder;
 import dev.nightjar.core.mvcc.RangeQuery.SortTarget;
+import dev.nightjar.core.mvcc.index.IndexScan;
 import dev.nightjar.core.storage.MemoryRecordStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -91,7 +92,7 @@ class RangeTest {
     @Test
     void long_range_is_read_in_chunks_at_one_revision() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
-            int count = 3 * KeyScan.CHUNK_ENTRIES + 5;
+            int count = 3 * IndexScan.CHUNK_ENTRIES + 5;
             WriteTxn txn = store.begin();
             for (int i = 0; i < count; i++) {
                 txn.put(bytes("%06d".formatted(i)), ByteBuffer.wrap(bytes("v")), 0);

@@ -9,6 +9,7 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.log;
 import static dev.nightjar.core.mvcc.StoreTestUtil.overwrite;
 import static dev.nightjar.core.mvcc.StoreTestUtil.range;
 import static dev.nightjar.core.mvcc.StoreTestUtil.scan;
+import static dev.nightjar.core.mvcc.StoreTestUtil.writeSnapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -40,13 +41,6 @@ class SealedSegmentStartupTest {
             revisions = revisions(store, 2);
         }
         assertThat(segments()).hasSizeGreaterThan(10);
-    }
-
-    private static void writeSnapshot(MvccStore store) throws IOException {
-        boolean more = true;
-        while (more) {
-            more = store.compaction().imageStep();
-        }
     }
 
     private static List<Long> revisions(MvccStore store, long from) {

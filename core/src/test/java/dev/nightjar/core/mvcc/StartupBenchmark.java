@@ -76,7 +76,7 @@ final class StartupBenchmark {
             }
         }
         out.printf(
-                "%d images, %d ms, %d bytes behind the last%n",
-                snapshots, snapshotNanos / 1_000_000, store.state().records().bytesBehindImage());
+                "%d index snapshots, %d ms, %d bytes since the last%n",
+                snapshots, snapshotNanos / 1_000_000, store.state().records.bytesBehindImage());
     }
 }

@@ -83,7 +83,7 @@ class StoreFaultTest {
             }
             for (int restart = 0; restart < RESTARTS; restart++) {
                 MvccStore store = MvccStore.open(SegmentLog.open(options(disk, "/store")));
-                store.state().rows().setRewriteThresholds(500, 100);
+                store.state().rows.setRewriteThresholds(500, 100);
                 snapshotting = false;
                 check(store);
                 runUntilFault(store);

@@ -88,7 +88,7 @@ class StoreInstallTest {
 
         private MvccStore open(String directory) throws IOException {
             MvccStore store = MvccStore.open(SegmentLog.open(options(disk, directory)));
-            store.state().rows().setRewriteThresholds(500, 100);
+            store.state().rows.setRewriteThresholds(500, 100);
             return store;
         }
 
@@ -156,7 +156,7 @@ class StoreInstallTest {
             int applied = (int) follower.appliedIndex();
             assertThatThrownBy(() -> follower.install(older))
                     .isInstanceOf(IOException.class)
-                    .hasMessageContaining("is not of a later state");
+                    .hasMessageContaining("is not newer than the store");
             check(follower, applied);
         }
 

@@ -4,6 +4,11 @@
  */
 package dev.nightjar.core.mvcc;
 
+import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
+import static dev.nightjar.core.mvcc.StoreTestUtil.commit;
+import static dev.nightjar.core.mvcc.StoreTestUtil.compactAll;
+import static dev.nightjar.core.mvcc.StoreTestUtil.merge;
+import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -88,6 +93,13 @@ public final class StoreTestUtil {
         boolean more = true;
         while (more) {
             more = store.compaction().packStep(false);
+        }
+    }
+
+    public static void writeSnapshot(MvccStore store) throws IOException {
+        boolean more = true;
+        while (more) {
+            more = store.compaction().imageStep();
         }
     }
 

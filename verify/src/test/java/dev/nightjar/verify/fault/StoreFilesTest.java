@@ -130,7 +130,7 @@ class StoreFilesTest {
                 .as(verified.output() + verified.errors())
                 .isZero();
         assertThat(verified.output().lines()).last().isEqualTo("ok");
-        assertThat(verified.output()).contains("index: the image of revision", "snapshots: 1", "snapshot_");
+        assertThat(verified.output()).contains("index: snapshot of revision", "snapshots: 1", "snapshot_");
         Commands.Result figures = store("stat", server, "-w", "json");
         assertThat(figures.exitCode()).as(figures.errors()).isZero();
         assertThat(figures.output()).contains("\"keys\":" + KEYS + ",", "\"snapshots\":1}");

@@ -5,8 +5,8 @@
 package dev.nightjar.core.mvcc.offline;
 
 import dev.nightjar.api.mvccpb.KeyValue;
-import dev.nightjar.core.mvcc.ChangeWord;
-import dev.nightjar.core.mvcc.KeyIndex;
+import dev.nightjar.core.mvcc.index.ChangeWord;
+import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.core.storage.Frame;
 import dev.nightjar.core.storage.Frame.RecordFields;
 import dev.nightjar.core.storage.FrameInfo;
@@ -85,8 +85,8 @@ public final class HistoryWriter implements AutoCloseable {
     }
 
     private void linkPrevious() {
-        fields.previousRevision = ChangeWord.revision(index.previousWord);
-        fields.previousPlace = index.previousAddress;
+        fields.previousRevision = ChangeWord.revision(index.previousWord());
+        fields.previousPlace = index.previousAddress();
     }
 
     /** Flushes the remaining changes and records the store's final revision and compacted revision. */

@@ -4,15 +4,17 @@
  */
 package dev.nightjar.core.mvcc.offline;
 
-import dev.nightjar.core.mvcc.IndexCompaction;
-import dev.nightjar.core.mvcc.IndexImageReader;
-import dev.nightjar.core.mvcc.KeyIndex;
-import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.StoreReplay;
+import dev.nightjar.core.mvcc.index.IndexCompaction;
+import dev.nightjar.core.mvcc.index.IndexSnapshot;
+import dev.nightjar.core.mvcc.index.KeyIndex;
+import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.ImageReader;
 import dev.nightjar.core.storage.log.StoredLog;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The index and rows of a store that no server has open, built as at startup. Not thread-safe. */
@@ -25,14 +27,12 @@ record OfflineIndex(KeyIndex index, Rows rows) implements AutoCloseable {
      */
     static OfflineIndex load(StoredLog log, @Nullable ImageReader snapshot) throws IOException {
         Rows rows = new Rows();
-        KeyIndex index = snapshot == null
-                ? new KeyIndex()
-                : IndexImageReader.load(snapshot, rows, MvccStore.NO_HELPER).index();
+        KeyIndex index = snapshot == null ? new KeyIndex() : IndexSnapshot.load(snapshot, rows, _ -> {});
         OfflineIndex loaded = new OfflineIndex(index, rows);
         boolean complete = false;
         try {
             log.replay(snapshot, new StoreReplay(loaded.index, loaded.rows));
-            loaded.forgetCompacted(log);
+            IndexCompaction.compactAll(index, log.last().compactedRevision(), log::release);
             complete = true;
             return loaded;
         } finally {
@@ -42,14 +42,10 @@ record OfflineIndex(KeyIndex index, Rows rows) implements AutoCloseable {
         }
     }
 
-    private void forgetCompacted(StoredLog log) {
-        IndexCompaction all = new IndexCompaction(index, log.last().compactedRevision());
-        while (!all.isDone()) {
-            all.step();
-            for (long address : all.dropped()) {
-                log.release(address);
-            }
-        }
+    List<Row> allRows() {
+        List<Row> all = new ArrayList<>();
+        rows.all().forEachRemaining(all::add);
+        return all;
     }
 
     @Override

@@ -5,7 +5,6 @@
 package dev.nightjar.core.mvcc.offline;
 
 import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.ImageReader;
@@ -62,17 +61,13 @@ public record StoreFigures(
 
     private static StoreFigures of(StoredLog log, @Nullable ImageReader snapshot) throws IOException {
         try (OfflineIndex loaded = OfflineIndex.load(log, snapshot)) {
-            long rows = 0;
-            for (Iterator<Row> all = loaded.rows().all(); all.hasNext(); all.next()) {
-                rows++;
-            }
             return new StoreFigures(
                     loaded.index().count(),
                     log.last(),
                     log.segmentCount(),
                     log.sizeBytes(),
                     log.changeBytesInUse() + loaded.rows().liveBytes(),
-                    rows,
+                    loaded.allRows().size(),
                     snapshot == null ? -1 : snapshot.revision(),
                     snapshot == null ? 0 : snapshot.sizeBytes());
         }

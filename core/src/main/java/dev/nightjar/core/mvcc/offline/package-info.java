@@ -2,6 +2,10 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** TODO describe dev.nightjar.core.mvcc.offline */
+/**
+ * Tools for a store that no server has open: {@link dev.nightjar.core.mvcc.offline.StoreCheck} verifies it,
+ * {@link dev.nightjar.core.mvcc.offline.StoreFigures} summarizes it, and
+ * {@link dev.nightjar.core.mvcc.offline.HistoryWriter} fills a new one from a backup.
+ */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.core.mvcc.offline;

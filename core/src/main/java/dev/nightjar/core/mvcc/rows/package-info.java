@@ -2,6 +2,10 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** TODO describe dev.nightjar.core.mvcc.rows */
+/**
+ * Replicated metadata that is stored alongside the keys: members, alarms, leases, users and roles. A row is a typed
+ * key-value pair without history, written in the same frames as the keys. Start reading at
+ * {@link dev.nightjar.core.mvcc.rows.Rows}.
+ */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.core.mvcc.rows;

@@ -59,7 +59,7 @@ class StoreCheckTest {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             put(store, "a", "1");
         }
-        assertThat(check(files).getLast().detail()).contains("no image");
+        assertThat(check(files).getLast().detail()).contains("no snapshot");
         assertThat(findings(files)).isEmpty();
     }
 

@@ -2,16 +2,17 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.index;
 
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /** Operations on keys, which are ordered lexicographically as unsigned bytes. Page buffers are little-endian. */
-final class KeyBytes {
+public final class KeyBytes {
 
     private static final VarHandle LONG_IN_ARRAY =
             MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
@@ -82,7 +83,25 @@ final class KeyBytes {
     }
 
     /** Returns the smallest key greater than {@code key}. */
-    static byte[] successor(byte[] key) {
+    public static byte[] successor(byte[] key) {
         return Arrays.copyOf(key, key.length + 1);
+    }
+
+    /**
+     * Decodes etcd's {@code range_end}, in which an empty value selects the key alone and a single zero byte every key
+     * from it on.
+     *
+     * @return the exclusive upper bound, or null if there is none
+     */
+    public static byte @Nullable [] upperBound(byte[] key, byte[] rangeEnd) {
+        if (rangeEnd.length == 0) {
+            return successor(key);
+        }
+        return rangeEnd.length == 1 && rangeEnd[0] == 0 ? null : rangeEnd;
+    }
+
+    /** Returns whether a key is in [from, end); a null {@code end} means no upper bound. */
+    public static boolean isInRange(byte[] key, byte[] from, byte @Nullable [] end) {
+        return Arrays.compareUnsigned(key, from) >= 0 && (end == null || Arrays.compareUnsigned(key, end) < 0);
     }
 }

@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.index;
 
 /**
  * Packs the index's metadata about a change into a {@code long}.

@@ -2,8 +2,10 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.index;
 
+import java.util.List;
+import java.util.concurrent.locks.StampedLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,34 +26,40 @@ import org.jspecify.annotations.Nullable;
 public final class KeyIndex implements AutoCloseable {
 
     /** Marks a version that does not fit in four bytes and must be read from the record. */
-    static final int SATURATED_VERSION = -1;
+    public static final int SATURATED_VERSION = -1;
 
+    private final StampedLock lock = new StampedLock();
     private final LeafPages pages = new LeafPages();
     private final LeafEditor editor = new LeafEditor(pages);
     private final KeyHistory history = new KeyHistory();
     private InnerNode root = new InnerNode(true);
+    // The arguments and results of the last write, kept in fields to avoid allocation.
     private long newWord;
     private long newAddress;
-
-    // What the last write found and did.
-
-    /** Change word and place of what the key had before, both 0 if the key did not exist. */
-    public long previousWord;
-
-    public long previousAddress;
-    /** Create revision and version of the key now; the version is unsigned, or {@link #SATURATED_VERSION}. */
-    long createRevision;
-
-    int version;
-    /** By how much the number of existing keys changed. */
-    int liveDelta;
-
+    private long previousWord;
+    private long previousAddress;
+    private long createRevision;
+    private int version;
+    private int liveDelta;
     private int newestPage;
     private int newestSlot;
 
     public KeyIndex() {
         root.pages[0] = pages.allocate();
         root.size = 1;
+    }
+
+    /**
+     * Returns the lock that guards the index. It is not reentrant. Every holder does a bounded amount of work: a write
+     * one key, compaction one page, and a scan {@link IndexScan#CHUNK_ENTRIES} entries.
+     */
+    public StampedLock lock() {
+        return lock;
+    }
+
+    /** Returns the size of the keys that are too long for a page and are kept on the heap. Needs no lock. */
+    public long heapBytes() {
+        return pages.longKeys().bytes();
     }
 
     LeafPages pages() {
@@ -74,16 +82,22 @@ public final class KeyIndex implements AutoCloseable {
         root = newRoot;
     }
 
+    /** Frees the off-heap memory. Acquires the write lock itself. */
     @Override
     public void close() {
-        pages.close();
-        history.close();
+        long stamp = lock.writeLock();
+        try {
+            pages.close();
+            history.close();
+        } finally {
+            lock.unlockWrite(stamp);
+        }
     }
 
     // ---- writes
 
     /** Records a new put, deriving its create revision and version from the key's entry. */
-    void put(byte[] key, long word, long address) {
+    public void put(byte[] key, long word, long address) {
         createRevision = 0;
         version = 0;
         write(key, word, address);
@@ -106,15 +120,38 @@ public final class KeyIndex implements AutoCloseable {
         write(key, ChangeWord.tombstone(revision), address);
     }
 
+    /** Returns the change word that the last write replaced, or 0 if the key did not exist. */
+    public long previousWord() {
+        return previousWord;
+    }
+
+    /** Returns the record address that the last write replaced, or 0 if the key did not exist. */
+    public long previousAddress() {
+        return previousAddress;
+    }
+
+    /** Returns the create revision of the last put. */
+    public long createRevision() {
+        return createRevision;
+    }
+
+    /** Returns the unsigned version of the last put, or {@link #SATURATED_VERSION}. */
+    public int version() {
+        return version;
+    }
+
+    /** Returns how the last write changed the number of live keys: -1, 0 or 1. */
+    public int liveDelta() {
+        return liveDelta;
+    }
+
     private void write(byte[] key, long word, long address) {
         newWord = word;
         newAddress = address;
         write(root, key, true);
         if (root.isOverfull()) {
-            InnerNode left = root;
-            InnerNode right = left.split();
-            root = InnerNode.parentOf(left);
-            root.insertNode(1, left.splitSeparator, right, right.total());
+            InnerNode right = root.split();
+            root = InnerNode.parentOf(List.of(root, right), List.of(root.splitSeparator));
         }
     }
 
@@ -192,7 +229,7 @@ public final class KeyIndex implements AutoCloseable {
      * Sets the record length of the last put, which depends on the version that the put was assigned. The length stays
      * unknown if the version is saturated, because the real version may need a longer varint.
      */
-    void setLength(int bodyLength) {
+    public void setLength(int bodyLength) {
         if (version != SATURATED_VERSION) {
             pages.setWord(newestPage, newestSlot, ChangeWord.withLength(newWord, bodyLength));
         }
@@ -227,14 +264,14 @@ public final class KeyIndex implements AutoCloseable {
     }
 
     /** Returns the address of a key's record at a revision, or 0 if the key does not exist at that revision. */
-    long find(byte[] key, long revision) {
+    public long find(byte[] key, long revision) {
         int page = pageOf(key);
         int slot = pages.find(page, key);
         return slot < 0 ? 0 : addressAt(page, slot, revision);
     }
 
     /** Returns the word of a key's newest change at or below a revision, which may be a tombstone, or 0. */
-    long wordOf(byte[] key, long revision) {
+    public long wordOf(byte[] key, long revision) {
         int page = pageOf(key);
         int slot = pages.find(page, key);
         return slot < 0 ? 0 : wordAt(page, slot, revision);
@@ -277,7 +314,7 @@ public final class KeyIndex implements AutoCloseable {
     }
 
     /** Sets the address of a change; returns false if the change is not in the index. */
-    boolean updateAddress(byte[] key, long revision, long address) {
+    public boolean updateAddress(byte[] key, long revision, long address) {
         int page = pageOf(key);
         int slot = pages.find(page, key);
         if (slot < 0 || ChangeWord.revision(pages.word(page, slot)) < revision) {
@@ -301,14 +338,14 @@ public final class KeyIndex implements AutoCloseable {
     }
 
     /** Returns whether the index has the change at the given address. */
-    boolean contains(byte[] key, long revision, long address) {
+    public boolean contains(byte[] key, long revision, long address) {
         return locate(key, revision, address, address);
     }
 
     /**
      * Updates the address of a moved record; returns false if the index does not have the change at the old address.
      */
-    boolean relocate(byte[] key, long revision, long oldAddress, long newAddress) {
+    public boolean relocate(byte[] key, long revision, long oldAddress, long newAddress) {
         return locate(key, revision, oldAddress, newAddress);
     }
 
@@ -341,7 +378,7 @@ public final class KeyIndex implements AutoCloseable {
     }
 
     /** Returns the number of live keys in [from, to); a null {@code to} means no upper bound. */
-    int count(byte[] from, byte @Nullable [] to) {
+    public int count(byte[] from, byte @Nullable [] to) {
         int end = to == null ? count() : rank(to);
         return Math.max(0, end - rank(from));
     }
@@ -358,8 +395,7 @@ public final class KeyIndex implements AutoCloseable {
         int child = node.childOf(key);
         rank += node.sum(child);
         int page = node.pages[child];
-        int slot = pages.find(page, key);
-        int end = slot < 0 ? -1 - slot : slot;
+        int end = pages.lowerBound(page, key);
         for (int i = 0; i < end; i++) {
             if (!ChangeWord.isTombstone(pages.word(page, i))) {
                 rank++;

@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.index;
 
 import static dev.nightjar.core.mvcc.StoreTestUtil.all;
 import static dev.nightjar.core.mvcc.StoreTestUtil.bytes;
@@ -14,9 +14,16 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.options;
 import static dev.nightjar.core.mvcc.StoreTestUtil.put;
 import static dev.nightjar.core.mvcc.StoreTestUtil.putMany;
 import static dev.nightjar.core.mvcc.StoreTestUtil.range;
+import static dev.nightjar.core.mvcc.StoreTestUtil.writeSnapshot;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.core.mvcc.KvView;
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.core.mvcc.StoreTestUtil;
+import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.core.storage.HostileFileSystem;
 import dev.nightjar.core.storage.ImageReader;
 import dev.nightjar.core.storage.ImageWriter;
@@ -66,13 +73,6 @@ class IndexSnapshotTest {
         return snapshot;
     }
 
-    private static void writeSnapshot(MvccStore store) throws IOException {
-        boolean more = true;
-        while (more) {
-            more = store.compaction().imageStep();
-        }
-    }
-
     @Test
     void corrupt_snapshot_falls_back_to_full_replay() throws IOException {
         List<String> state;
@@ -109,7 +109,7 @@ class IndexSnapshotTest {
     @Test
     void malformed_snapshot_with_valid_checksums_is_ignored() throws IOException {
         for (int size : new int[] {2, 40, 8000}) {
-            for (int kind : new int[] {IndexImage.PAGES, IndexImage.HISTORY, IndexImage.ROWS, 77}) {
+            for (int kind : new int[] {IndexSnapshot.PAGES, IndexSnapshot.HISTORY, IndexSnapshot.ROWS, 77}) {
                 HostileFileSystem disk = new HostileFileSystem();
                 try (MvccStore store = MvccStore.open(log(disk, "/store"))) {
                     putMany(store, 20, "v");
@@ -168,7 +168,7 @@ class IndexSnapshotTest {
 
     @Test
     void long_histories_and_long_keys_are_restored() throws IOException {
-        int changes = 2 * IndexImage.CHUNK_PAIRS + IndexImage.INLINE_PAIRS + 5;
+        int changes = 2 * IndexSnapshot.CHUNK_PAIRS + IndexSnapshot.INLINE_PAIRS + 5;
         String longKey = "k".repeat(5000);
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             for (int i = 0; i < changes; i++) {
@@ -178,7 +178,7 @@ class IndexSnapshotTest {
             writeSnapshot(store);
         }
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
-            for (int i : new int[] {0, 1, IndexImage.INLINE_PAIRS, IndexImage.CHUNK_PAIRS + 20, changes - 1}) {
+            for (int i : new int[] {0, 1, IndexSnapshot.INLINE_PAIRS, IndexSnapshot.CHUNK_PAIRS + 20, changes - 1}) {
                 assertThat(range(store, RangeQuery.of(bytes("hot")).atRevision(2 + i)))
                         .containsExactly("hot=v" + i);
             }
@@ -290,7 +290,7 @@ class IndexSnapshotTest {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             put(store, "a", "1");
             WriteTxn open = store.begin();
-            open.put(bytes("b"), java.nio.ByteBuffer.wrap(bytes("2")), 0);
+            open.put(bytes("b"), ByteBuffer.wrap(bytes("2")), 0);
             for (int i = 0; i < 10; i++) {
                 assertThat(store.compaction().imageStep()).isTrue();
             }
@@ -348,7 +348,7 @@ class IndexSnapshotTest {
             byte[] before = files.content(SNAPSHOT);
             putMany(store, 200, "w");
             files.setFreeBytes(10);
-            org.assertj.core.api.Assertions.assertThatThrownBy(() -> writeSnapshot(store))
+            assertThatThrownBy(() -> writeSnapshot(store))
                     .isInstanceOf(IOException.class)
                     .hasMessageContaining("No space left on device");
             assertThat(files.content(SNAPSHOT)).isEqualTo(before);

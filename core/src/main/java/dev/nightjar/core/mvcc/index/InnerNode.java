@@ -2,10 +2,11 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.index;
 
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An inner node of the {@link KeyIndex}. Guarded by the index's lock.
@@ -19,7 +20,7 @@ import java.util.List;
  * eight. A search dereferences a separator only if both match. Heads alone often tie, because most nodes span the
  * boundary between two key prefixes.
  */
-final class InnerNode {
+public final class InnerNode {
 
     static final int MAX_CHILDREN = 128;
     /** A node with fewer children is merged with its right sibling if both fit in one node. */
@@ -27,6 +28,10 @@ final class InnerNode {
 
     /** The common prefix may grow, so it is recomputed whenever the size reaches a multiple of this. */
     private static final int PREFIX_REFRESH_INTERVAL = 16;
+
+    private static final byte[] NO_KEY = {};
+    private static final int[] NO_PAGES = {};
+    private static final InnerNode[] NO_NODES = {};
 
     /** Whether the children are leaf pages rather than nodes. */
     final boolean hasLeafChildren;
@@ -41,8 +46,8 @@ final class InnerNode {
     private final long[] tails = new long[MAX_CHILDREN];
     private int prefix;
 
-    private static final int[] NO_PAGES = {};
-    private static final InnerNode[] NO_NODES = {};
+    /** Set by {@link #split}. */
+    byte[] splitSeparator = NO_KEY;
 
     InnerNode(boolean hasLeafChildren) {
         this.hasLeafChildren = hasLeafChildren;
@@ -50,16 +55,7 @@ final class InnerNode {
         this.nodes = hasLeafChildren ? NO_NODES : new InnerNode[MAX_CHILDREN + 1];
     }
 
-    /** Creates the parent of a single node. */
-    static InnerNode parentOf(InnerNode child) {
-        InnerNode node = new InnerNode(false);
-        node.nodes[0] = child;
-        node.counts[0] = child.total();
-        node.size = 1;
-        return node;
-    }
-
-    /** Creates the parent of several nodes. */
+    /** Creates the parent of the given nodes. */
     static InnerNode parentOf(List<InnerNode> children, List<byte[]> separators) {
         InnerNode node = new InnerNode(false);
         for (int i = 0; i < children.size(); i++) {
@@ -203,8 +199,6 @@ final class InnerNode {
         refreshHeads();
     }
 
-    private static final byte[] NO_KEY = {};
-
     /** Moves the right half into a new node and leaves the key that separates the two in {@link #splitSeparator}. */
     InnerNode split() {
         int left = size / 2;
@@ -226,8 +220,6 @@ final class InnerNode {
         return right;
     }
 
-    byte[] splitSeparator = NO_KEY;
-
     /** Appends all children of the right sibling. */
     void append(byte[] separator, InnerNode right) {
         separators[size - 1] = separator;
@@ -240,5 +232,78 @@ final class InnerNode {
         }
         size += right.size;
         refreshHeads();
+    }
+
+    /** The path from the root to one leaf page. Valid only while the index's lock is held. */
+    public static final class TreePath {
+
+        private static final int MAX_HEIGHT = 8;
+
+        private final InnerNode[] nodes = new InnerNode[MAX_HEIGHT];
+        private final int[] children = new int[MAX_HEIGHT];
+        private int depth;
+
+        /** Descends to the page whose key range contains the key and returns it. */
+        int descend(InnerNode root, byte[] key) {
+            depth = 0;
+            InnerNode node = root;
+            while (true) {
+                nodes[depth] = node;
+                children[depth] = node.childOf(key);
+                if (node.hasLeafChildren) {
+                    return page();
+                }
+                node = node.nodes[children[depth]];
+                depth++;
+            }
+        }
+
+        /** Moves to the next page; returns false if there is none. */
+        boolean advance() {
+            int level = depth;
+            while (level >= 0 && children[level] == nodes[level].size - 1) {
+                level--;
+            }
+            if (level < 0) {
+                return false;
+            }
+            children[level]++;
+            while (level < depth) {
+                nodes[level + 1] = nodes[level].nodes[children[level]];
+                children[level + 1] = 0;
+                level++;
+            }
+            return true;
+        }
+
+        /** Returns the exclusive upper bound of the page's keys, or null for the last page. */
+        byte @Nullable [] upperBound() {
+            for (int level = depth; level >= 0; level--) {
+                InnerNode node = nodes[level];
+                int child = children[level];
+                if (child < node.size - 1) {
+                    return node.separatorAfter(child);
+                }
+            }
+            return null;
+        }
+
+        int page() {
+            return nodes[depth].pages[children[depth]];
+        }
+
+        /** Returns the level of the page's parent; the root is level 0. */
+        int depth() {
+            return depth;
+        }
+
+        InnerNode node(int level) {
+            return nodes[level];
+        }
+
+        /** Returns the index of the child that the path follows at a level. */
+        int child(int level) {
+            return children[level];
+        }
     }
 }

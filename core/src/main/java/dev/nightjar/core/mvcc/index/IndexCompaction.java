@@ -2,9 +2,11 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.index;
 
+import dev.nightjar.core.mvcc.index.InnerNode.TreePath;
 import java.util.Arrays;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,7 +25,7 @@ public final class IndexCompaction {
     private static final int MERGE_THRESHOLD_BYTES = LeafPages.PAGE_BYTES / 3;
 
     /** Bounds the time that one step holds the write lock to some tens of microseconds. */
-    static final int MAX_DROPPED_PER_STEP = 1024;
+    public static final int MAX_DROPPED_PER_STEP = 1024;
 
     private static final byte[] FIRST_KEY = {};
 
@@ -49,7 +51,18 @@ public final class IndexCompaction {
         this.revision = revision;
     }
 
-    long revision() {
+    /** Compacts an index that no other thread uses, passing the address of each dropped record to {@code onDropped}. */
+    public static void compactAll(KeyIndex index, long revision, LongConsumer onDropped) {
+        IndexCompaction compaction = new IndexCompaction(index, revision);
+        while (!compaction.isDone()) {
+            compaction.step();
+            for (long address : compaction.dropped()) {
+                onDropped.accept(address);
+            }
+        }
+    }
+
+    public long revision() {
         return revision;
     }
 
@@ -58,7 +71,7 @@ public final class IndexCompaction {
     }
 
     /** Returns whether changes have been removed from the index whose addresses have not been reported yet. */
-    boolean hasDetachedList() {
+    public boolean hasDetachedList() {
         return detached != 0;
     }
 

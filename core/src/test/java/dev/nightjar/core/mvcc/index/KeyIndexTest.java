@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.index;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -150,11 +150,11 @@ class KeyIndexTest {
         byte[] key = {1};
         index.put(key, ChangeWord.put(5, false), 50);
         index.put(key, ChangeWord.put(7, true), 70);
-        assertThat(index.previousAddress).isEqualTo(50);
-        assertThat(ChangeWord.isLeased(index.previousWord)).isFalse();
+        assertThat(index.previousAddress()).isEqualTo(50);
+        assertThat(ChangeWord.isLeased(index.previousWord())).isFalse();
         index.delete(key, 9, 90);
-        assertThat(index.previousAddress).isEqualTo(70);
-        assertThat(ChangeWord.isLeased(index.previousWord)).isTrue();
+        assertThat(index.previousAddress()).isEqualTo(70);
+        assertThat(ChangeWord.isLeased(index.previousWord())).isTrue();
 
         assertThat(index.find(key, 4)).isZero();
         assertThat(index.find(key, 6)).isEqualTo(50);
@@ -178,9 +178,9 @@ class KeyIndexTest {
         index.put(key, ChangeWord.put(5, false), 50);
         index.delete(key, 7, 70);
         index.put(key, ChangeWord.put(9, false), 90);
-        assertThat(index.createRevision).isEqualTo(9);
-        assertThat(index.version).isEqualTo(1);
-        assertThat(index.previousAddress).isZero();
+        assertThat(index.createRevision()).isEqualTo(9);
+        assertThat(index.version()).isEqualTo(1);
+        assertThat(index.previousAddress()).isZero();
         assertThat(compactTo(7)).containsExactly(50L);
         assertThat(compactTo(8)).containsExactly(70L);
         assertThat(index.history().size()).isZero();
@@ -193,7 +193,7 @@ class KeyIndexTest {
         index.put(key, ChangeWord.put(5, false), 50);
         index.put(key, ChangeWord.put(6, false), 60);
         index.delete(key, 6, 61);
-        assertThat(index.previousAddress).isEqualTo(60);
+        assertThat(index.previousAddress()).isEqualTo(60);
         assertThat(index.find(key, 5)).isEqualTo(50);
         assertThat(index.find(key, 6)).isZero();
         assertThat(index.count()).isZero();
@@ -204,12 +204,12 @@ class KeyIndexTest {
         byte[] key = {1};
         index.restore(key, ChangeWord.put(5, false), 50, 2, 0xffff_fffdL);
         index.put(key, ChangeWord.put(6, false), 60);
-        assertThat(Integer.toUnsignedLong(index.version)).isEqualTo(0xffff_fffeL);
+        assertThat(Integer.toUnsignedLong(index.version())).isEqualTo(0xffff_fffeL);
         index.put(key, ChangeWord.put(7, false), 70);
-        assertThat(index.version).isEqualTo(KeyIndex.SATURATED_VERSION);
+        assertThat(index.version()).isEqualTo(KeyIndex.SATURATED_VERSION);
         index.put(key, ChangeWord.put(8, false), 80);
-        assertThat(index.version).isEqualTo(KeyIndex.SATURATED_VERSION);
-        assertThat(index.createRevision).isEqualTo(2);
+        assertThat(index.version()).isEqualTo(KeyIndex.SATURATED_VERSION);
+        assertThat(index.createRevision()).isEqualTo(2);
     }
 
     @Test
@@ -249,7 +249,7 @@ class KeyIndexTest {
         revision++;
         index.put(key, ChangeWord.put(revision, false), revision);
         Long before = expected.put(key, revision);
-        if (index.previousAddress != (before == null ? 0 : before)) {
+        if (index.previousAddress() != (before == null ? 0 : before)) {
             throw new AssertionError("expected previous address " + before);
         }
     }
@@ -257,7 +257,7 @@ class KeyIndexTest {
     private void delete(byte[] key) {
         revision++;
         index.delete(key, revision, revision);
-        assertThat(index.previousAddress).isEqualTo(expected.remove(key));
+        assertThat(index.previousAddress()).isEqualTo(expected.remove(key));
     }
 
     private List<Long> compactTo(long target) {
@@ -292,9 +292,9 @@ class KeyIndexTest {
     }
 
     private void checkScan(byte[] from, byte @Nullable [] to, NavigableMap<byte[], Long> inRange) {
-        KeyScan scan = new KeyScan(from, to, revision, Long.MAX_VALUE, true);
+        KeyScan scan = new KeyScan(index, from, to, revision, Long.MAX_VALUE).withKeys();
         while (!scan.isDone()) {
-            scan.readChunk(index);
+            scan.readChunk();
         }
         assertThat(scan.count()).isEqualTo(inRange.size());
         assertThat(index.count(from, to)).isEqualTo(inRange.size());
@@ -321,6 +321,6 @@ class KeyIndexTest {
         index.setLength(1 << 14);
         assertThat(index.lengthAt(page, 0, 7)).as("too long").isZero();
         assertThat(index.lengthAt(page, 0, 5)).as("older").isEqualTo((1 << 14) - 1);
-        assertThat(index.previousWord).isEqualTo(ChangeWord.withLength(ChangeWord.put(5, true), (1 << 14) - 1));
+        assertThat(index.previousWord()).isEqualTo(ChangeWord.withLength(ChangeWord.put(5, true), (1 << 14) - 1));
     }
 }

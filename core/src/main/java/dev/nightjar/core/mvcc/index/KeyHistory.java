@@ -2,12 +2,18 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.index;
 
+import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 
 /**
  * Off-heap storage for the older changes of keys. Each key with more than one change has a list of (change word,
@@ -41,7 +47,14 @@ final class KeyHistory implements AutoCloseable {
     private static final ValueLayout.OfInt I32 = ValueLayout.JAVA_INT.withOrder(ByteOrder.LITTLE_ENDIAN);
     private static final ValueLayout.OfLong I64 = ValueLayout.JAVA_LONG.withOrder(ByteOrder.LITTLE_ENDIAN);
 
-    private final SlabSet slabs = new SlabSet(SLAB_BYTES, MAX_SLABS);
+    /** Owns the shared slabs, which live until the history is closed. */
+    private final Arena arena = Arena.ofShared();
+
+    /** Owners of the dedicated slabs, by slab number. */
+    private final Map<Integer, Arena> dedicatedArenas = new HashMap<>();
+
+    private final List<MemorySegment> slabs = new ArrayList<>();
+    private final List<Integer> freeSlabNumbers = new ArrayList<>();
     /** Heads of the free lists, indexed by log2 of the capacity. */
     private final int[] freeLists = new int[Integer.numberOfTrailingZeros(MAX_SHARED_CAPACITY) + 1];
 
@@ -58,12 +71,13 @@ final class KeyHistory implements AutoCloseable {
 
     @Override
     public void close() {
-        slabs.close();
+        dedicatedArenas.values().forEach(Arena::close);
+        arena.close();
     }
 
     /** Returns the off-heap bytes allocated. */
     long memoryBytes() {
-        return slabs.memoryBytes();
+        return slabs.stream().mapToLong(MemorySegment::byteSize).sum();
     }
 
     /** Returns the number of lists in use. */
@@ -205,7 +219,10 @@ final class KeyHistory implements AutoCloseable {
     private int allocate(int capacity) {
         int id;
         if (capacity > MAX_SHARED_CAPACITY) {
-            id = slabs.addOwn(HEADER_BYTES + (long) capacity * PAIR_BYTES) << SLAB_BITS;
+            Arena owner = Arena.ofShared();
+            int slab = addSlab(owner, HEADER_BYTES + (long) capacity * PAIR_BYTES);
+            dedicatedArenas.put(slab, owner);
+            id = slab << SLAB_BITS;
         } else {
             int order = Integer.numberOfTrailingZeros(capacity);
             id = freeLists[order];
@@ -223,7 +240,7 @@ final class KeyHistory implements AutoCloseable {
 
     private int carve(int bytes) {
         if (currentOffset + bytes > SLAB_BYTES) {
-            currentSlab = slabs.add();
+            currentSlab = addSlab(arena, SLAB_BYTES);
             // Skip offset 0, because id 0 means "no list".
             currentOffset = HEADER_BYTES;
         }
@@ -232,12 +249,30 @@ final class KeyHistory implements AutoCloseable {
         return id;
     }
 
+    /** Allocates a slab and returns its number. */
+    private int addSlab(Arena owner, long bytes) {
+        if (freeSlabNumbers.isEmpty() && slabs.size() == MAX_SLABS) {
+            throw new OutOfMemoryError("more than " + MAX_SLABS + " slabs of " + SLAB_BYTES + " bytes");
+        }
+        MemorySegment slab = owner.allocate(bytes, Long.BYTES);
+        if (freeSlabNumbers.isEmpty()) {
+            slabs.add(slab);
+            return slabs.size() - 1;
+        }
+        int number = freeSlabNumbers.removeLast();
+        slabs.set(number, slab);
+        return number;
+    }
+
     /** Frees a list. */
     void release(int id) {
         lists--;
         int capacity = capacity(id);
         if (capacity > MAX_SHARED_CAPACITY) {
-            slabs.removeOwn(id >>> SLAB_BITS);
+            int slab = id >>> SLAB_BITS;
+            slabs.set(slab, MemorySegment.NULL);
+            freeSlabNumbers.add(slab);
+            Objects.requireNonNull(dedicatedArenas.remove(slab)).close();
             return;
         }
         int order = Integer.numberOfTrailingZeros(capacity);

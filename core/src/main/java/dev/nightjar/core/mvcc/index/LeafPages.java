@@ -2,12 +2,14 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.index;
 
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.concurrent.Executor;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The leaves of the {@link KeyIndex}: 4 KiB pages, kept off-heap so that the GC does not trace millions of entries.
@@ -65,15 +67,6 @@ final class LeafPages implements AutoCloseable {
         return page;
     }
 
-    /** Lets another thread get memory until {@link #stopPreallocation}; it may do so late or never. */
-    void startPreallocation(Executor executor) {
-        allocator.startPreallocation(executor);
-    }
-
-    void stopPreallocation() {
-        allocator.stopPreallocation();
-    }
-
     void free(int page) {
         if (freeCount == free.length) {
             free = Arrays.copyOf(free, 2 * free.length);
@@ -84,6 +77,10 @@ final class LeafPages implements AutoCloseable {
     /** Returns the off-heap bytes allocated. */
     long memoryBytes() {
         return (long) slabs.length * PAGES_PER_SLAB * PAGE_BYTES;
+    }
+
+    SlabAllocator allocator() {
+        return allocator;
     }
 
     LongKeys longKeys() {
@@ -299,6 +296,12 @@ final class LeafPages implements AutoCloseable {
         return -1 - low;
     }
 
+    /** Returns the first slot whose key is not less than the given one. */
+    int lowerBound(int page, byte[] key) {
+        int slot = find(page, key);
+        return slot < 0 ? -1 - slot : slot;
+    }
+
     private int compareSuffix(ByteBuffer slab, int base, int slotAt, byte[] key, int prefix) {
         int length = Short.toUnsignedInt(slab.getShort(slotAt + 2));
         int offset = Short.toUnsignedInt(slab.getShort(slotAt));
@@ -397,5 +400,45 @@ final class LeafPages implements AutoCloseable {
         }
         setU16(page, 6, offset);
         return offset;
+    }
+
+    /** On-heap storage, by id, for keys that are too long for a page. */
+    static final class LongKeys {
+
+        private static final byte[] NONE = {};
+
+        private final List<byte[]> keys = new ArrayList<>();
+        private final List<Integer> free = new ArrayList<>();
+
+        /** Readable without the index's lock. */
+        private final AtomicLong bytes = new AtomicLong();
+
+        long bytes() {
+            return bytes.get();
+        }
+
+        int add(byte[] key) {
+            bytes.addAndGet(key.length);
+            if (free.isEmpty()) {
+                keys.add(key);
+                return keys.size() - 1;
+            }
+            int id = free.removeLast();
+            keys.set(id, key);
+            return id;
+        }
+
+        byte[] get(int id) {
+            return keys.get(id);
+        }
+
+        void remove(int id) {
+            bytes.addAndGet(-keys.set(id, NONE).length);
+            free.add(id);
+        }
+
+        int count() {
+            return keys.size() - free.size();
+        }
     }
 }
