@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * eight. A search dereferences a separator only if both match. Heads alone often tie, because most nodes span the
  * boundary between two key prefixes.
  */
-public final class InnerNode {
+final class InnerNode {
 
     static final int MAX_CHILDREN = 128;
     /** A node with fewer children is merged with its right sibling if both fit in one node. */
@@ -235,7 +235,7 @@ public final class InnerNode {
     }
 
     /** The path from the root to one leaf page. Valid only while the index's lock is held. */
-    public static final class TreePath {
+    static final class TreePath {
 
         private static final int MAX_HEIGHT = 8;
 

@@ -11,7 +11,6 @@ import dev.nightjar.core.storage.ImageReader;
 import dev.nightjar.core.storage.log.StoredLog;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.Iterator;
 import org.jspecify.annotations.Nullable;
 
 /**
