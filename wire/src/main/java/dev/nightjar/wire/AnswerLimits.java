@@ -47,7 +47,7 @@ record AnswerLimits(long queuedBytes, long largeBytes, long memoryBytes, int wai
                 WAITING_CALLS);
     }
 
-    /** Whether the process has memory for an answer of this size. Any thread. */
+    /** Returns whether the process has enough direct memory for a response of this size. Thread-safe. */
     boolean admit(ByteBufAllocator buffers, long bytes) {
         return !(buffers instanceof ByteBufAllocatorMetricProvider known)
                 || known.metric().usedDirectMemory() + bytes <= memoryBytes;

@@ -13,18 +13,18 @@ import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a call has of its connection: the client at the other end, memory, and room for the answer. Owned by the call's
- * event loop: all methods are called on it, if they do not say otherwise.
+ * The connection-level part of a call: peer identity, buffers and outbound backpressure. Unless noted otherwise, all
+ * methods must be called on the call's event loop.
  */
 public interface CallConnection {
 
-    /** The loop that owns the call. */
+    /** Returns the event loop of the call. Thread-safe. */
     EventLoop loop();
 
-    /** The client's address. */
+    /** Returns the client's address. */
     SocketAddress remoteAddress();
 
-    /** The TLS session, whose peer certificates name the client; null in plaintext. */
+    /** Returns the TLS session, which holds the client's certificates, or null on a plaintext connection. */
     default @Nullable SSLSession tlsSession() {
         return null;
     }
@@ -33,43 +33,44 @@ public interface CallConnection {
     boolean isAuthenticated();
 
     /**
-     * Notes that the client has presented valid credentials, or needs none. Until then its connection gets only a small
-     * part of the {@link RequestBudget}. This grants no permission.
+     * Records that the client has presented valid credentials, or needs none. Until then the connection is limited to a
+     * small part of the {@link RequestBudget}. This grants no permission.
      */
     void markAuthenticated();
 
-    /** What all calls of this connection share under a key; made by the first one that asks. */
-    <T> T ofConnection(AttributeKey<T> key, Supplier<T> first);
+    /** Returns a value that all calls on this connection share, creating it on first use. */
+    <T> T ofConnection(AttributeKey<T> key, Supplier<T> factory);
 
-    /** An empty buffer for what is sent; direct if the call has a socket. */
+    /** Allocates a buffer for outbound data; it is direct if the call has a socket. */
     ByteBuf buffer(int initialCapacity);
 
     /**
-     * Whether the call takes more now: the client reads, and fewer bytes are queued than the limit. The listener is
-     * told when that comes back.
+     * Returns whether more data can be sent without excessive buffering. If this returns false, the listener's
+     * {@code onWritable} is called when the call becomes writable again.
      */
     boolean isWritable();
 
     /**
-     * Runs a task that makes the answer, now or as soon as the client has read enough of earlier answers. Not at all if
-     * the call ends before, or if too many calls wait; the call is ended then.
+     * Runs a task that produces the response, either immediately or once the client has read enough of the earlier
+     * responses on this connection. The task does not run if the call ends first. If too many calls are waiting, the
+     * call fails.
      *
-     * @param expectedBytes zero for an answer that is small or regulated by {@link #isWritable}; else what is set aside
-     *     for the answer until it is sent, of what a connection may take for large ones
+     * @param expectedBytes the capacity to reserve until the response is sent, or 0 if the response is small or is
+     *     streamed under the control of {@link #isWritable}
      */
-    void whenRoom(long expectedBytes, Runnable make);
+    void whenRoom(long expectedBytes, Runnable task);
 
-    /** Whether the process has memory for an answer of this size. Any thread. */
+    /** Returns whether the process has enough direct memory for a response of this size. Thread-safe. */
     boolean hasMemoryFor(long bytes);
 
     /**
-     * Whether clients that do not read hold so much memory that a large message is better sent in parts: however many
-     * they are, each then holds a part and not a message.
+     * Returns whether unread responses hold so much memory that large messages should be sent in parts. Each stalled
+     * client then holds one part instead of a whole message.
      */
     default boolean prefersParts() {
         return false;
     }
 
-    /** Bytes that were sent and have not left for the socket. */
+    /** Returns the number of bytes that are queued but not yet written to the socket. */
     long queuedBytes();
 }

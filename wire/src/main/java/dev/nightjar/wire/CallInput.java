@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Nothing is handed on while the handler has stopped reading, or while the call has not begun for want of room.
  */
-final class CallInput implements MessageAssembler.Sink {
+final class CallInput implements MessageDeframer.Listener {
 
     private static final Status CUT_OFF = Status.INTERNAL.withDescription("unexpected EOF");
     private static final Status NOT_COMPRESSED =
@@ -32,7 +32,7 @@ final class CallInput implements MessageAssembler.Sink {
     private final GrpcCall call;
     private final ServerConnection connection;
     private final Http2Stream stream;
-    private final MessageAssembler assembler;
+    private final MessageDeframer assembler;
     private final boolean gzip;
 
     /** Bytes that the service has not seen yet. */
@@ -57,7 +57,7 @@ final class CallInput implements MessageAssembler.Sink {
         this.connection = connection;
         this.stream = stream;
         this.gzip = gzip;
-        assembler = new MessageAssembler(connection.ctx().alloc(), this);
+        assembler = new MessageDeframer(connection.ctx().alloc(), this);
         Runnable evict = this::evict;
         buffered = connection.account().reserve(evict);
         delivered = connection.account().reserve(evict);
@@ -107,7 +107,7 @@ final class CallInput implements MessageAssembler.Sink {
             ended = true;
         }
         if (call.isOpen()) {
-            assembler.accept(data);
+            assembler.deframe(data);
             afterInput();
         }
         return settle(bytes);
@@ -174,12 +174,12 @@ final class CallInput implements MessageAssembler.Sink {
     }
 
     @Override
-    public boolean wantsMessage() {
+    public boolean isReady() {
         return isFlowing() && call.isOpen();
     }
 
     @Override
-    public boolean admit(int flag, long bodyBytes) {
+    public boolean checkPrefix(int flag, long bodyBytes) {
         int max = connection.config().limits().maxMessageBytes();
         if (flag > 1) {
             call.fail(Status.INTERNAL.withDescription("grpc: received unexpected payload format " + flag));
@@ -193,7 +193,7 @@ final class CallInput implements MessageAssembler.Sink {
     }
 
     @Override
-    public void onBody(int flag, ByteBuf body) {
+    public void onMessage(int flag, ByteBuf body) {
         if (flag == 0) {
             deliver(body);
         } else {

@@ -57,7 +57,7 @@ final class CallOutput {
     void sendHeaders(Metadata metadata) {
         if (!headersSent) {
             headersSent = true;
-            connection.output().writeHeaders(stream, GrpcHeaders.begin(gzip, metadata));
+            connection.output().writeHeaders(stream, GrpcHeaders.responseHeaders(gzip, metadata));
         }
     }
 
@@ -65,7 +65,7 @@ final class CallOutput {
     void send(ByteBuf framedMessages, int messages) {
         output.limit(Integer.MAX_VALUE);
         if (begins(framedMessages)) {
-            int bytes = framedMessages.readableBytes() - messages * MessageAssembler.PREFIX_BYTES;
+            int bytes = framedMessages.readableBytes() - messages * MessageDeframer.PREFIX_BYTES;
             connection.config().observer().messagesSent(call.method(), messages, bytes);
             output.write(
                     gzip
@@ -79,7 +79,7 @@ final class CallOutput {
     void sendPart(ByteBuf part, boolean first) {
         output.limit(PART_QUEUE_BYTES);
         if (begins(part)) {
-            int bytes = part.readableBytes() - (first ? MessageAssembler.PREFIX_BYTES : 0);
+            int bytes = part.readableBytes() - (first ? MessageDeframer.PREFIX_BYTES : 0);
             connection.config().observer().messagesSent(call.method(), first ? 1 : 0, bytes);
             output.write(part);
         }
@@ -102,14 +102,16 @@ final class CallOutput {
             return false;
         }
         headersSent = true;
-        connection.output().writeHeaders(stream, gzip ? GrpcHeaders.BEGIN_GZIP : GrpcHeaders.BEGIN);
+        connection
+                .output()
+                .writeHeaders(stream, gzip ? GrpcHeaders.GZIP_RESPONSE_HEADERS : GrpcHeaders.RESPONSE_HEADERS);
         return true;
     }
 
     /** Ends the answer. */
     void finish(Status status, Metadata trailers) {
         Http2Headers block =
-                headersSent ? GrpcHeaders.end(status, trailers) : GrpcHeaders.endOnly(200, status, trailers);
+                headersSent ? GrpcHeaders.trailers(status, trailers) : GrpcHeaders.trailersOnly(200, status, trailers);
         connection.output().writeEnd(stream, block);
     }
 }

@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
  * seen it, which the answer to a ping proves, a second goodbye names the last stream that is served. The connection
  * closes when the last call has ended.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class ConnectionDrain {
 
     private enum State {

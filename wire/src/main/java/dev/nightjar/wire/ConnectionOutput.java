@@ -24,14 +24,14 @@ import io.netty.handler.codec.http2.Http2Stream;
  * other turn:  task -> send (queues the flush task) -> send -> send -> flush task -> one flush
  * </pre>
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class ConnectionOutput {
 
     /** A buffer of this size is written at once: waiting for the end of the turn only lets it fall out of the cache. */
     static final int EARLY_FLUSH_BYTES = 32 * 1024;
 
     private final ServerConnection connection;
-    private final TurnDistributor turns;
+    private final QuotaByteDistributor turns;
     private final PingRule pingRule;
     private final PingAnswers pings;
     private final Runnable flushTask = this::flushQueued;
@@ -43,7 +43,7 @@ final class ConnectionOutput {
     private boolean turnQueued;
     private int unflushedBytes;
 
-    ConnectionOutput(ServerConnection connection, TurnDistributor turns, PingRule pingRule) {
+    ConnectionOutput(ServerConnection connection, QuotaByteDistributor turns, PingRule pingRule) {
         this.connection = connection;
         this.turns = turns;
         this.pingRule = pingRule;
@@ -176,7 +176,7 @@ final class ConnectionOutput {
             pingRule.forgive(); // a large answer leaves in many turns, and clients measure it with pings
         }
         pings.afterFlush(connection.room().hasQueued());
-        if (turns.needsTurn() && !turnQueued) {
+        if (turns.isExhausted() && !turnQueued) {
             turnQueued = true;
             connection.afterOtherWork(turnTask);
         }
@@ -189,13 +189,13 @@ final class ConnectionOutput {
 
     private void nextTurn() {
         turnQueued = false;
-        turns.beginTurn();
+        turns.beginRound();
         connection.flush(ctx());
     }
 
     private void beginTurn() {
         if (!turnQueued) {
-            turns.beginTurn();
+            turns.beginRound();
         }
     }
 }

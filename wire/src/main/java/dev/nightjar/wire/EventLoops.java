@@ -37,24 +37,24 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** The event loops of a process, one thread each; made and closed by any other thread. Native epoll where it loads. */
+/** A fixed group of single-threaded event loops, on native epoll if available and on NIO otherwise. Thread-safe. */
 public final class EventLoops implements AutoCloseable {
 
-    /** Longest wait for the loops to end what they are doing; nothing on a loop may block, so it is never used up. */
-    private static final long CLOSE_SECONDS = 5;
+    /** Never reached in practice, because tasks on an event loop do not block. */
+    private static final long CLOSE_TIMEOUT_SECONDS = 5;
 
-    /** A name lookup cannot be interrupted, and is not worth a long wait. */
-    private static final long HELPER_CLOSE_SECONDS = 1;
+    /** Short, because a DNS lookup cannot be interrupted and is not worth waiting for. */
+    private static final long BLOCKING_CLOSE_TIMEOUT_SECONDS = 1;
 
     private final MultiThreadIoEventLoopGroup group;
     private final List<EventLoop> all;
     private final boolean epoll;
     private final List<Thread> threads = new CopyOnWriteArrayList<>();
-    private final List<Thread> helpers = new CopyOnWriteArrayList<>();
+    private final List<Thread> blockingThreads = new CopyOnWriteArrayList<>();
 
     private EventLoops(int loops, boolean epoll) {
         this.epoll = epoll;
-        group = new LoopGroup(loops, loopThreads(), epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
+        group = new Group(loops, newThreadFactory(), epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
         List<EventLoop> members = new ArrayList<>();
         for (EventExecutor member : group) {
             members.add((EventLoop) member);
@@ -62,44 +62,44 @@ public final class EventLoops implements AutoCloseable {
         all = List.copyOf(members);
     }
 
-    /** Loads what {@link #create} needs, which takes a while: for a thread beside the one that will make the loops. */
+    /** Loads the classes and the native library for {@link #create}, so that startup can do this in parallel. */
     public static void load() {
         boolean _ = canUseEpoll();
-        var _ = DefaultChannelId.newInstance(); // the first one reads the network interfaces
+        var _ = DefaultChannelId.newInstance(); // the first call enumerates the network interfaces
     }
 
     private static boolean canUseEpoll() {
         try {
             return EventLoops.isNativeAccessEnabled() && Epoll.isAvailable();
-        } catch (NoClassDefFoundError absent) { // the embedded jar has no epoll classes
+        } catch (NoClassDefFoundError e) { // the embedded jar has no epoll classes
             return false;
         }
     }
 
     /**
-     * Makes loops, on epoll if native access is enabled and its library loads, else on NIO.
+     * Creates event loops, on epoll if native access is enabled and the library loads.
      *
-     * @param loops number of threads, at least one
+     * @param loops the number of threads, at least 1
      */
     public static EventLoops create(int loops) {
         return new EventLoops(loops, canUseEpoll());
     }
 
-    /** Makes loops on NIO, as {@link #create} does where epoll is missing. */
+    /** Creates event loops on NIO even if epoll is available. */
     public static EventLoops createNio(int loops) {
         return new EventLoops(loops, false);
     }
 
-    /** Every loop, in a fixed order. */
+    /** Returns the event loops in a fixed order. */
     public List<EventLoop> all() {
         return all;
     }
 
-    /** Runs a task that a loop must not wait for, such as a name lookup, on a new thread that {@link #close} awaits. */
+    /** Runs a blocking task, such as a DNS lookup, on a new thread that {@link #close} waits for. */
     public void runBlocking(Runnable task) {
-        helpers.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
+        blockingThreads.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
         Thread thread = Thread.ofPlatform().daemon().name("nightjar-lookup").unstarted(task);
-        helpers.add(thread);
+        blockingThreads.add(thread);
         thread.start();
     }
 
@@ -111,7 +111,7 @@ public final class EventLoops implements AutoCloseable {
         return epoll;
     }
 
-    /** The kind of channel that listens on an address. */
+    /** Returns the channel type for listening on an address. */
     public Class<? extends ServerChannel> serverChannel(SocketAddress address) {
         if (address instanceof DomainSocketAddress) {
             return epoll ? EpollServerDomainSocketChannel.class : NioServerDomainSocketChannel.class;
@@ -119,7 +119,7 @@ public final class EventLoops implements AutoCloseable {
         return epoll ? EpollServerSocketChannel.class : NioServerSocketChannel.class;
     }
 
-    /** The kind of channel that connects to an address. */
+    /** Returns the channel type for connecting to an address. */
     public Class<? extends Channel> clientChannel(SocketAddress address) {
         if (address instanceof DomainSocketAddress) {
             return epoll ? EpollDomainSocketChannel.class : NioDomainSocketChannel.class;
@@ -127,29 +127,29 @@ public final class EventLoops implements AutoCloseable {
         return epoll ? EpollSocketChannel.class : NioSocketChannel.class;
     }
 
-    /** The address as the loops' channels take it: NIO names unix sockets by the JDK's class. */
+    /** Converts an address for the transport in use; NIO needs the JDK's type for Unix domain sockets. */
     public SocketAddress nativeAddress(SocketAddress address) {
         return address instanceof DomainSocketAddress unix && !epoll
                 ? UnixDomainSocketAddress.of(unix.path())
                 : address;
     }
 
-    /** Lets several sockets listen on one port. */
-    public ChannelOption<Boolean> reusePort() {
+    /** Returns the transport's {@code SO_REUSEPORT} option. */
+    public ChannelOption<Boolean> reusePortOption() {
         return epoll ? UnixChannelOption.SO_REUSEPORT : NioChannelOption.of(StandardSocketOptions.SO_REUSEPORT);
     }
 
-    /** Closes every connection of the loops hard and ends their threads; waits for that unless called on a loop. */
+    /** Closes all connections abruptly and stops the threads. Waits for them unless called on an event loop. */
     @Override
     public void close() {
-        var _ = group.shutdownGracefully(0, CLOSE_SECONDS, TimeUnit.SECONDS);
+        var _ = group.shutdownGracefully(0, CLOSE_TIMEOUT_SECONDS, TimeUnit.SECONDS);
         for (EventLoop loop : all) {
             if (loop.inEventLoop()) {
                 return;
             }
         }
-        join(threads, CLOSE_SECONDS);
-        join(helpers, HELPER_CLOSE_SECONDS);
+        join(threads, CLOSE_TIMEOUT_SECONDS);
+        join(blockingThreads, BLOCKING_CLOSE_TIMEOUT_SECONDS);
     }
 
     private static void join(List<Thread> threads, long seconds) {
@@ -169,7 +169,7 @@ public final class EventLoops implements AutoCloseable {
         }
     }
 
-    private ThreadFactory loopThreads() {
+    private ThreadFactory newThreadFactory() {
         var next = new AtomicInteger();
         return task -> {
             var thread = new FastThreadLocalThread(task, "nightjar-loop-" + next.getAndIncrement());
@@ -179,7 +179,10 @@ public final class EventLoops implements AutoCloseable {
         };
     }
 
-    /** Returns whether native libraries may be used. */
+    /**
+     * Returns whether native libraries may be loaded. Without {@code --enable-native-access}, the JVM prints a warning
+     * for every attempt, even a failed one.
+     */
     public static boolean isNativeAccessEnabled() {
         return EventLoops.class.getModule().isNativeAccessEnabled();
     }

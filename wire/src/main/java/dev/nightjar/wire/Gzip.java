@@ -13,10 +13,10 @@ import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 import org.jspecify.annotations.Nullable;
 
-/** Compression of single messages. Stateless; runs on the caller's thread. */
+/** Gzip compression of gRPC messages. */
 final class Gzip {
 
-    /** Smaller messages grow by compression, or save less than it costs. */
+    /** Compressing smaller messages costs more than it saves. */
     static final int MIN_BYTES = 512;
 
     private Gzip() {}
@@ -29,7 +29,7 @@ final class Gzip {
      */
     static @Nullable ByteBuf inflate(ByteBuf compressed, ByteBufAllocator alloc, int maxBytes) throws IOException {
         ByteBuf out = alloc.directBuffer(Math.min(maxBytes, Math.max(256, compressed.readableBytes() * 4)));
-        boolean whole = false;
+        boolean complete = false;
         try (var in = new GZIPInputStream(new ByteBufInputStream(compressed.duplicate()))) {
             byte[] chunk = new byte[8192];
             for (int n = in.read(chunk); n >= 0; n = in.read(chunk)) {
@@ -38,35 +38,35 @@ final class Gzip {
                 }
                 out.writeBytes(chunk, 0, n);
             }
-            whole = true;
+            complete = true;
             return out;
         } finally {
-            if (!whole) {
+            if (!complete) {
                 out.release();
             }
         }
     }
 
     /**
-     * Compresses the messages of a buffer of framed messages that are not compressed yet, are large enough for it and
-     * have {@code maxBytes} at most; takes the buffer over and returns another one.
+     * Compresses each framed message that is not compressed yet and whose size is between {@link #MIN_BYTES} and
+     * {@code maxBytes}. Releases {@code framed} and returns a new buffer.
      */
     static ByteBuf deflateFrames(ByteBuf framed, int maxBytes, ByteBufAllocator alloc) {
         ByteBuf out = alloc.directBuffer(framed.readableBytes() / 2 + 64);
         try {
-            while (framed.readableBytes() >= MessageAssembler.PREFIX_BYTES) {
+            while (framed.readableBytes() >= MessageDeframer.PREFIX_BYTES) {
                 int length = framed.getInt(framed.readerIndex() + 1);
                 if (length < MIN_BYTES || length > maxBytes || framed.getByte(framed.readerIndex()) != 0) {
-                    out.writeBytes(framed, MessageAssembler.PREFIX_BYTES + length);
+                    out.writeBytes(framed, MessageDeframer.PREFIX_BYTES + length);
                 } else {
-                    framed.skipBytes(MessageAssembler.PREFIX_BYTES);
+                    framed.skipBytes(MessageDeframer.PREFIX_BYTES);
                     deflate(framed.readSlice(length), out);
                 }
             }
             return out;
         } catch (IOException e) {
             out.release();
-            throw new IllegalStateException("compressing into memory failed", e);
+            throw new IllegalStateException("in-memory compression failed", e);
         } finally {
             framed.release();
         }
@@ -78,6 +78,6 @@ final class Gzip {
         try (var gzip = new GZIPOutputStream(new ByteBufOutputStream(out))) {
             message.readBytes(gzip, message.readableBytes());
         }
-        out.setInt(start + 1, out.writerIndex() - start - MessageAssembler.PREFIX_BYTES);
+        out.setInt(start + 1, out.writerIndex() - start - MessageDeframer.PREFIX_BYTES);
     }
 }

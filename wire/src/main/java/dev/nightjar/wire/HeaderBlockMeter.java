@@ -10,8 +10,8 @@ import io.netty.handler.codec.http2.Http2Flags;
 import io.netty.handler.codec.http2.Http2FrameTypes;
 
 /**
- * Measures the incomplete header block that Netty's HTTP/2 decoder buffers but does not expose, by following the frame
- * headers of a connection. Owned by the connection's event loop.
+ * Measures the incomplete header block that Netty's HTTP/2 decoder buffers but does not expose, by tracking the frame
+ * headers of a connection. Not thread-safe; confined to the event loop.
  */
 final class HeaderBlockMeter {
     /** The client's connection preface (RFC 9113, section 3.4). */
@@ -21,25 +21,25 @@ final class HeaderBlockMeter {
     private int blockBytes;
     private boolean lastFrame;
 
-    /** Follows bytes that the decoder has consumed. It never consumes part of a frame header. */
-    void consumed(ByteBuf input, int from, int to) {
-        int at = from;
+    /** Scans bytes that the decoder has consumed. The decoder never consumes part of a frame header. */
+    void onConsumed(ByteBuf input, int from, int to) {
+        int offset = from;
         while (true) {
-            int payload = Math.min(unreadPayloadBytes, to - at);
-            at += payload;
+            int payload = Math.min(unreadPayloadBytes, to - offset);
+            offset += payload;
             unreadPayloadBytes -= payload;
             if (unreadPayloadBytes == 0 && lastFrame) {
                 blockBytes = 0;
             }
-            if (to - at < Http2CodecUtil.FRAME_HEADER_LENGTH) {
+            if (to - offset < Http2CodecUtil.FRAME_HEADER_LENGTH) {
                 return;
             }
-            unreadPayloadBytes = input.getUnsignedMedium(at);
-            byte type = input.getByte(at + 3);
+            unreadPayloadBytes = input.getUnsignedMedium(offset);
+            byte type = input.getByte(offset + 3);
             boolean headers = type == Http2FrameTypes.HEADERS || type == Http2FrameTypes.CONTINUATION;
-            lastFrame = !headers || (input.getByte(at + 4) & Http2Flags.END_HEADERS) != 0;
+            lastFrame = !headers || (input.getByte(offset + 4) & Http2Flags.END_HEADERS) != 0;
             blockBytes += lastFrame ? 0 : unreadPayloadBytes;
-            at += Http2CodecUtil.FRAME_HEADER_LENGTH;
+            offset += Http2CodecUtil.FRAME_HEADER_LENGTH;
         }
     }
 

@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.function.Function;
 
 /** An HTTP/1.1 request that comes and is answered piece by piece. Owned by the connection's loop. */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class Http1Call extends SoleCall {
 
     /** Enough for the framing of a few chunks; the buffer grows for more. */

@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
  * in order and under the socket's flow control. Nothing is read that nobody asks for, but for one message while an
  * answer is made: reading is how the client's end is noticed.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 public final class Http1Connection extends SimpleChannelInboundHandler<Object> {
 
     static final String PLAIN_TEXT = "text/plain; charset=utf-8";

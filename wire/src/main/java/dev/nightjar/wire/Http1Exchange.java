@@ -30,7 +30,7 @@ import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /** An HTTP/1.1 request and its answer; owned by the connection's loop, answered from any thread. */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class Http1Exchange implements HttpExchange {
 
     private final Http1Connection connection;

@@ -19,14 +19,14 @@ import io.netty.handler.flow.FlowControlHandler;
 import io.netty.util.ReferenceCountUtil;
 
 /**
- * Charges the {@link RequestBudget} for the input that waits in the pipeline of an HTTP/1.1 or WebSocket connection.
- * Owned by the connection's event loop.
+ * Charges the {@link RequestBudget} for the input buffered in the pipeline of an HTTP/1.1 or WebSocket connection. Not
+ * thread-safe; confined to the event loop.
  *
- * <p>Netty's decoders do not expose what they buffer. This handler stands before them and counts the bytes that go in;
- * {@link #messageQueue} stands behind them and subtracts the encoded size of the messages that come out.
+ * <p>Netty's decoders do not expose how much they buffer. This handler precedes them and counts the inbound bytes;
+ * {@link #messageQueue} follows them and subtracts the encoded size of each decoded message.
  */
 final class Http1InputMeter extends ChannelDuplexHandler {
-    /** An incomplete header block is held parsed, and a header takes as few as four bytes on the wire. */
+    /** Incomplete headers are buffered in parsed form, and a header takes as few as four bytes on the wire. */
     private static final int HTTP_EXPANSION = RequestBudget.HEADER_BYTES / 4;
 
     /** The buffer of an incomplete frame grows by doubling. */
@@ -64,7 +64,7 @@ final class Http1InputMeter extends ChannelDuplexHandler {
                 + (long) RequestBudget.HEADER_BYTES * request.headers().size();
     }
 
-    /** Returns the handler that keeps decoded messages until the connection asks for them. */
+    /** Returns the handler that queues decoded messages until they are read. */
     ChannelHandler messageQueue() {
         return new FlowControlHandler() {
             @Override
@@ -77,7 +77,7 @@ final class Http1InputMeter extends ChannelDuplexHandler {
         };
     }
 
-    /** The connection has taken a message from the queue. */
+    /** Called when a message is taken from the queue. */
     void onDequeued(Object message) {
         queuedBytes -= retainedBytes(message);
         reservation.markProgress();
@@ -86,7 +86,7 @@ final class Http1InputMeter extends ChannelDuplexHandler {
         }
     }
 
-    /** The connection speaks WebSocket from now on. */
+    /** Called when the connection is upgraded to WebSocket. */
     void onUpgrade() {
         expansion = WEBSOCKET_EXPANSION;
     }
@@ -132,7 +132,7 @@ final class Http1InputMeter extends ChannelDuplexHandler {
                 };
     }
 
-    /** The size of a message on the wire. Chunk extensions and trailers are not seen; long ones stay charged. */
+    /** Returns the size of a message on the wire, without chunk extensions and trailers; long ones stay charged. */
     private long encodedBytes(Object message) {
         return switch (message) {
             case HttpRequest request -> {

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>What comes before it is asked for is gathered, and its bytes are not given back to the client's window until then.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class Http2Call extends StreamCall implements HttpCall {
 
     private final Http2Stream stream;
@@ -52,7 +52,7 @@ final class Http2Call extends StreamCall implements HttpCall {
         return output;
     }
 
-    // ---- what comes ----
+    // ---- Inbound ----
 
     /** See {@link StreamOwner#onData}. */
     int onData(ByteBuf data, boolean endOfStream) {

@@ -28,7 +28,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** A plain request on an HTTP/2 stream; owned by the connection's loop, answered from any thread. */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class Http2Request implements HttpExchange, StreamOwner {
 
     private static final Logger LOG = LoggerFactory.getLogger(Http2Request.class);
@@ -217,7 +217,7 @@ final class Http2Request implements HttpExchange, StreamOwner {
             return;
         }
         if (!unsent.tryRetainResponse(content.length)) {
-            var error = GrpcHeaders.endOnly(429, RequestBudget.TOO_MANY_BYTES, new Metadata());
+            var error = GrpcHeaders.trailersOnly(429, RequestBudget.TOO_MANY_BYTES, new Metadata());
             connection.output().writeEnd(stream, error);
             return;
         }

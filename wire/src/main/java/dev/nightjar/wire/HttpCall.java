@@ -9,15 +9,15 @@ import io.netty.buffer.ByteBuf;
 import java.util.Map;
 
 /**
- * An HTTP request that comes piece by piece and is answered so, both at the same time if need be. Owned by its event
- * loop: all methods are called on it.
+ * An HTTP request and response whose bodies are streamed, possibly at the same time. Unless noted otherwise, all
+ * methods must be called on the call's event loop.
  *
- * <p>A client that asks for a WebSocket gets one. Each message it sends is a piece of the request then, and each line
- * of the answer is a message to it.
+ * <p>If the client requested a WebSocket upgrade, each inbound message is delivered as request content and each line of
+ * the response is sent as one message.
  */
 public interface HttpCall extends CallConnection {
 
-    /** Asks for more of the request: another piece, its end, or both. The client is slowed down until then. */
+    /** Requests more content, the end of the request, or both. The client is subject to backpressure until then. */
     void read();
 
     /**
@@ -27,16 +27,13 @@ public interface HttpCall extends CallConnection {
      */
     RequestBudget.Reservation reserve(Runnable onEvicted);
 
-    /**
-     * Begins the answer. {@code headers} come besides content-type; without a content-length among them the answer may
-     * have any length.
-     */
+    /** Sends the response headers. The body may have any length unless {@code headers} has a content-length. */
     void begin(int status, String contentType, Map<String, String> headers);
 
-    /** Queues a piece of the answer's body, and takes the buffer over. Does nothing but release after the end. */
-    void send(ByteBuf piece);
+    /** Queues response content and takes ownership of the buffer. Only releases it if the call has ended. */
+    void send(ByteBuf content);
 
-    /** Whether a response without a content-length is sent in HTTP/1.1 chunks. Any thread. */
+    /** Returns whether a response without a content-length uses HTTP/1.1 chunked encoding. Thread-safe. */
     default boolean isChunked() {
         return false;
     }
@@ -52,37 +49,37 @@ public interface HttpCall extends CallConnection {
     }
 
     /**
-     * Counts bytes that the caller keeps until the client takes them among those that all clients have left unread; a
-     * negative number when they are no longer kept.
+     * Adds response bytes that the caller buffers itself to the port's backlog of unread responses. Pass a negative
+     * value when they are freed.
      */
     void keeps(int bytes);
 
-    /** Ends the answer. What the client still sends is dropped. */
+    /** Ends the response. The remainder of the request is discarded. */
     void end();
 
-    /** Gives up such that the client sees that the answer is not whole. */
+    /** Aborts the response in a way that the client can distinguish from a complete one. */
     void abort();
 
-    /** What happens to a request. */
+    /** Receives the events of a call on its event loop. */
     interface Listener {
-        /** Some bytes of the body, borrowed. */
-        void onBody(ByteBuf piece);
+        /** Called with request content. The buffer is released when this method returns. */
+        void onBody(ByteBuf content);
 
-        /** The request has come as a whole. */
+        /** Called at the end of the request. */
         void onEnd();
 
         /**
-         * The rest of the request cannot be read: it is malformed, or the {@link RequestBudget} is exhausted. An
-         * HTTP/1.1 connection closes after the response.
+         * Called if the remainder of the request cannot be read, because it is malformed or the {@link RequestBudget}
+         * is exhausted. An HTTP/1.1 connection closes after the response.
          *
-         * @param status for the client
+         * @param status the error to report to the client
          */
         void onInputFailed(Status status);
 
-        /** The client has gone before the answer's end. Called once, last. */
+        /** Called if the client disconnects before the response has ended. No further events follow. */
         void onClosed();
 
-        /** The call takes bytes again after {@link HttpCall#isWritable} was false. */
+        /** Called when the call becomes writable after {@link HttpCall#isWritable} returned false. */
         void onWritable();
     }
 }

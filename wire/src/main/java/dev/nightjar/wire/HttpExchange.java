@@ -12,47 +12,52 @@ import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One HTTP request, of which the head has come, and its answer. A page looks at the head and calls {@link #respond}, on
- * any thread, once; the request's body is dropped then. Who wants the body, or has a long answer, calls {@link #open}.
+ * An HTTP request whose headers have been received, and its response. The handler calls exactly one of
+ * {@link #respond}, which discards the request body, and {@link #open}, which streams both bodies.
  */
 public interface HttpExchange {
 
     String method();
 
-    /** The path, decoded, without query. */
+    /** Returns the decoded path without the query. */
     String path();
 
-    /** The query's parameters, decoded. */
+    /** Returns the decoded query parameters in the order received. */
     Map<String, List<String>> query();
 
-    /** A request header's first value. */
+    /** Returns the first value of a request header, or null if it is absent. */
     @Nullable
     String header(String name);
 
-    /** Tells names, in lower case, and values of all request headers, in the order sent. */
+    /** Passes the lower-case name and the value of each request header to {@code header}, in the order received. */
     void eachHeader(BiConsumer<String, String> header);
 
-    /** The TLS session, whose peer certificates name the client; null in plaintext. */
+    /** Returns the TLS session, which holds the client's certificates, or null on a plaintext connection. */
     default @Nullable SSLSession tlsSession() {
         return null;
     }
 
-    /** Adds a header to the answer, whoever gives it and in whichever way; before that. */
+    /** Sets a response header. Must be called before {@link #respond} or {@link #open}. */
     void answerHeader(String name, String value);
 
-    /** Answers. {@code headers} come besides content-type and content-length. */
+    /**
+     * Sends a complete response. May be called from any thread.
+     *
+     * @param headers headers other than content-type and content-length
+     * @throws IllegalStateException if the response has already been started
+     */
     void respond(int status, String contentType, byte[] body, Map<String, String> headers);
 
-    /** Whether {@link #open} gives the client the WebSocket that it asks for. */
+    /** Returns whether the request is a WebSocket upgrade, which {@link #open} accepts. */
     default boolean wantsWebSocket() {
         return false;
     }
 
     /**
-     * Takes the request and gives the answer piece by piece, instead of {@link #respond}; during {@link
-     * HttpHandler#handle} only.
+     * Starts a streaming call. May only be called during {@link HttpHandler#handle}.
      *
-     * @param handler is given the call, and returns who hears what happens to it
+     * @param handler creates the listener for the call
+     * @throws IllegalStateException if the response has already been started
      */
     void open(Function<HttpCall, HttpCall.Listener> handler);
 }

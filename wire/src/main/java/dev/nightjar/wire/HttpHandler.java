@@ -4,10 +4,10 @@
  */
 package dev.nightjar.wire;
 
-/** Serves whatever on the port is not gRPC. */
+/** Serves all requests on a port that are not gRPC. */
 @FunctionalInterface
 public interface HttpHandler {
 
-    /** The head of a request has come; on its connection's loop. {@link HttpExchange#respond} may follow later. */
+    /** Called on the event loop when the request headers have arrived. The response may be sent later. */
     void handle(HttpExchange exchange);
 }

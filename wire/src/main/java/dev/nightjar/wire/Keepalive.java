@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * one that stays silent for the timeout after it is cut off. A client that never sends its first settings is cut off,
  * too.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class Keepalive {
 
     private static final long PING = 0x616c_6976_653f_3f3fL;

@@ -14,7 +14,7 @@ import java.util.Set;
 /** Custom metadata between header blocks and {@link Metadata}; values of {@code -bin} names are base64. Stateless. */
 public final class MetadataCodec {
 
-    /** Headers that belong to the protocol and not to the application. */
+    /** Protocol headers, which are never exposed as or taken from custom metadata. */
     private static final Set<String> RESERVED = Set.of(
             "content-type",
             "te",
@@ -29,33 +29,33 @@ public final class MetadataCodec {
     private MetadataCodec() {}
 
     /**
-     * The application's part of a header block.
+     * Extracts the custom metadata from request headers. Values of {@code -bin} headers are base64-decoded.
      *
-     * @throws IllegalArgumentException if a binary value is not base64
+     * @throws IllegalArgumentException if a binary value is not valid base64
      */
-    static Metadata read(Http2Headers headers) {
+    static Metadata readMetadata(Http2Headers headers) {
         var metadata = new Metadata();
         for (Map.Entry<CharSequence, CharSequence> header : headers) {
             String name = header.getKey().toString();
-            if (!name.startsWith(":") && !RESERVED.contains(name) && isName(name)) {
-                add(metadata, name, header.getValue());
+            if (!name.startsWith(":") && !RESERVED.contains(name) && isMetadataKey(name)) {
+                addMetadata(metadata, name, header.getValue());
             }
         }
         return metadata;
     }
 
-    private static void add(Metadata metadata, String name, CharSequence value) {
+    private static void addMetadata(Metadata metadata, String name, CharSequence value) {
         if (name.endsWith(Metadata.BINARY_HEADER_SUFFIX)) {
             Metadata.Key<byte[]> key = Metadata.Key.of(name, Metadata.BINARY_BYTE_MARSHALLER);
             for (String part : value.toString().split(",", -1)) {
-                metadata.put(key, decode(name, part.trim()));
+                metadata.put(key, decodeBinary(name, part.trim()));
             }
         } else {
             metadata.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value.toString());
         }
     }
 
-    private static byte[] decode(String name, String base64) {
+    private static byte[] decodeBinary(String name, String base64) {
         try {
             return Base64.getDecoder().decode(base64);
         } catch (IllegalArgumentException e) {
@@ -64,8 +64,7 @@ public final class MetadataCodec {
         }
     }
 
-    /** Adds metadata to a header block that is about to be sent. */
-    public static void write(Metadata metadata, Http2Headers headers) {
+    public static void writeMetadata(Metadata metadata, Http2Headers headers) {
         for (String name : metadata.keys()) {
             if (RESERVED.contains(name)) {
                 continue;
@@ -90,12 +89,11 @@ public final class MetadataCodec {
         }
     }
 
-    /** Whether a header's name can be a metadata key. */
-    private static boolean isName(String name) {
+    private static boolean isMetadataKey(String name) {
         for (int i = 0; i < name.length(); i++) {
             char c = name.charAt(i);
-            boolean known = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
-            if (!known) {
+            boolean valid = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
+            if (!valid) {
                 return false;
             }
         }

@@ -15,7 +15,8 @@ import java.time.Duration;
  * @param answers how much memory answers may take
  * @param rstFrames resets that a client may send within {@link #RST_WINDOW_SECONDS}
  */
-public record PortTuning(Newcomers.Limits newcomers, Duration headerTimeout, AnswerLimits answers, int rstFrames) {
+public record PortTuning(
+        PendingHandshakes.Limits newcomers, Duration headerTimeout, AnswerLimits answers, int rstFrames) {
 
     /** Window of the reset guard. */
     static final int RST_WINDOW_SECONDS = 30;
@@ -27,6 +28,6 @@ public record PortTuning(Newcomers.Limits newcomers, Duration headerTimeout, Ans
     private static final int RST_FRAMES = 50_000;
 
     public static PortTuning defaults() {
-        return new PortTuning(Newcomers.Limits.defaults(), HEADER_TIMEOUT, AnswerLimits.defaults(), RST_FRAMES);
+        return new PortTuning(PendingHandshakes.Limits.defaults(), HEADER_TIMEOUT, AnswerLimits.defaults(), RST_FRAMES);
     }
 }

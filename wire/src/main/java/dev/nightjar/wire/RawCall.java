@@ -10,78 +10,91 @@ import io.netty.buffer.ByteBuf;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** One gRPC call at the level of bytes. Owned by its event loop: all methods are called on it. */
+/**
+ * The server side of a gRPC call whose messages are serialized bytes. Unless noted otherwise, all methods must be
+ * called on the call's event loop.
+ *
+ * <p>A <em>framed</em> message starts with gRPC's five-byte prefix: a compression flag and a 32-bit length. Methods
+ * that send a buffer take ownership of it; after the call has ended they only release it.
+ */
 public interface RawCall extends CallConnection {
 
     /**
-     * Queues so many whole messages, each with its five-byte prefix, and takes over the buffer. What is queued is sent
-     * at the end of the loop's turn, or earlier if much is queued. Does nothing but release after the call's end.
+     * Queues the given number of framed messages. They are flushed at the end of the current event loop iteration, or
+     * earlier if much data is queued.
      */
     void send(ByteBuf framedMessages, int messages);
 
-    /** Queues one message. */
+    /** Queues one framed message. */
     default void send(ByteBuf framedMessage) {
         send(framedMessage, 1);
     }
 
     /**
-     * Queues a part of one message that is too large to be in memory as a whole, and takes over the buffer. The first
-     * part begins with the message's prefix, flag zero and whole length; all parts together are the message, and
-     * nothing else is sent in between. A call that sends parts is not writable while some hundred kilobytes are queued.
+     * Queues one part of a message that is too large to hold in memory at once. The first part starts with the prefix,
+     * which has flag 0 and the total length. Nothing else may be sent until the message is complete. While it sends
+     * parts, a call becomes unwritable at a few hundred kilobytes of queued data.
      */
     void sendPart(ByteBuf part, boolean first);
 
     /**
-     * Returns a meter for the next message of a stream that is sent in parts, or null if the call needs only the length
-     * in its prefix. A call that transcodes messages may have to know the transcoded length first: before the first
-     * {@link #sendPart}, the latest meter must have been given all fields of the message, without the prefix and with
-     * the elements of a repeated field together. It borrows the buffers, and may be used by any one thread at a time.
+     * Returns a meter for the next streamed message that is sent in parts, or null if the length in the prefix is
+     * sufficient.
+     *
+     * <p>A call that transcodes messages may need the transcoded length in advance. Before the first {@link #sendPart},
+     * pass all fields of the message to the most recent meter, without the prefix and with the elements of each
+     * repeated field adjacent. The meter does not retain the buffers. It may be used from any thread, but not
+     * concurrently.
      */
     default @Nullable Consumer<ByteBuf> newMeter() {
         return null;
     }
 
     /**
-     * Sends the only message of an answer and ends the call with status OK; takes over the buffer. Unlike {@link #send}
-     * and {@link #finish} one after the other, however long the message is, both leave in one flush.
+     * Sends the only response message and finishes the call with status OK. Unlike {@link #send} followed by
+     * {@link #finish}, this flushes once regardless of the message size.
      */
     default void reply(ByteBuf framedMessage) {
         send(framedMessage);
         finish(Status.OK, new Metadata());
     }
 
-    /** Whether {@link #send} compresses messages, which takes time that grows with their length. */
+    /** Returns whether {@link #send} compresses messages, which takes time proportional to their size. */
     boolean compresses();
 
     /**
-     * Does ahead what {@link #send} would do to large messages; takes over the buffer and returns another one for
-     * {@code send}. Any thread.
+     * Compresses framed messages ahead of {@link #send}, so that large ones can be compressed off the event loop.
+     * Releases the argument and returns the buffer to send. Thread-safe.
      */
     ByteBuf compress(ByteBuf framedMessages);
 
-    /** Ends the call with a status and optional trailers. Does nothing after the call's end. */
+    /** Ends the call with a status and trailers. Has no effect on the client if the call has already ended. */
     void finish(Status status, Metadata trailers);
 
     /**
-     * Sets what the {@link RequestBudget} charges for the last request until the call is finished. By default that is
-     * the size of the message; a handler that keeps more calls this.
+     * Sets how much the {@link RequestBudget} charges for the most recent request until the call is finished. The
+     * default is the size of the message; a handler that retains more must call this.
      *
-     * @return false if the budget is exhausted; the handler then has to finish the call
+     * @return false if the budget is exhausted, in which case the handler must finish the call
      */
     boolean tryRetain(long bytes);
 
-    /** Stops (false) or resumes (true) delivery of the client's messages; they stay under flow control meanwhile. */
+    /**
+     * Pauses (false) or resumes (true) the delivery of request messages. Undelivered messages count against the
+     * flow-control window.
+     */
     void read(boolean enabled);
 
     /**
      * Raises the flow-control window of this call and its connection, for a trusted client that streams bulk data over
-     * a long link. The server buffers up to this much while delivery is stopped. Does nothing without HTTP/2.
+     * a high-latency link. The server buffers up to this much while delivery is paused. Has no effect on other
+     * transports than HTTP/2.
      */
     default void expandWindow(int bytes) {}
 
-    /** What happens to a call. */
+    /** Receives the events of a call on its event loop. */
     interface Listener {
-        /** Hears nothing: for a call that was finished before it began. */
+        /** Ignores all events; for a call that its handler finishes immediately. */
         Listener DEAF = new Listener() {
             @Override
             public void onMessage(ByteBuf message) {}
@@ -93,16 +106,19 @@ public interface RawCall extends CallConnection {
             public void onCancel(Status status) {}
         };
 
-        /** A whole, decompressed message without prefix; borrowed: retain it to keep it. */
+        /** Called with a complete, decompressed message without its prefix. Retain the buffer to use it later. */
         void onMessage(ByteBuf message);
 
-        /** The client sends no more. The call goes on until {@link RawCall#finish}. */
+        /** Called when the client has sent its last message. The call stays open until {@link RawCall#finish}. */
         void onHalfClose();
 
-        /** The call ended otherwise than by {@link RawCall#finish}: reset, deadline, connection gone. Called once. */
+        /**
+         * Called once if the call ends without {@link RawCall#finish}, for example by a reset, an expired deadline or a
+         * closed connection.
+         */
         void onCancel(Status status);
 
-        /** The call takes bytes again after {@link RawCall#isWritable} was false. */
+        /** Called when the call becomes writable after {@link RawCall#isWritable} returned false. */
         default void onWritable() {}
 
         /** Returns the status that ends the call after the handler has thrown; {@code fallback} by default. */

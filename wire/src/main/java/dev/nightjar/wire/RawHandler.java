@@ -6,14 +6,14 @@ package dev.nightjar.wire;
 
 import io.netty.handler.codec.http2.Http2Headers;
 
-/** Serves the calls of one method at the level of bytes. */
+/** Serves one gRPC method on serialized messages. */
 @FunctionalInterface
 public interface RawHandler {
 
     /**
-     * A call has begun; on its loop.
+     * Starts a call and returns its listener. Runs on the call's event loop and must not block.
      *
-     * @param headers the request headers, as sent; only valid during this method
+     * @param headers the request headers, valid only until this method returns
      */
     RawCall.Listener start(RawCall call, Http2Headers headers);
 }

@@ -22,23 +22,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Limits the memory that connections, open calls and their requests hold, over all transports and over all ports that
- * share the budget. Thread-safe; an {@link Account} and its reservations belong to the connection's event loop.
+ * Limits the inbound memory held by connections, open calls and their requests, across all transports and ports that
+ * share the budget. Outbound memory is limited by {@code ResponseLimiter}.
+ *
+ * <p>Thread-safe. An {@link Account} and its reservations are confined to the connection's event loop.
  */
 public final class RequestBudget {
     /*
-     * The budget has four pools, so that one kind of abuse cannot displace the rest: calls and request bytes, each for
-     * connections that have authenticated and for those that have not. Every pool applies the same three rules.
+     * The budget has four pools, so that one kind of abuse cannot displace other traffic: calls and request bytes, each
+     * for authenticated and for unauthenticated connections. Every pool applies the same three rules.
      *
-     * 1. Fair share. A large consumer may hold no more than is still free, which is half of the pool if it is alone.
-     *    Beyond that its new calls or bytes are rejected, and what it already has goes on.
+     * <p>1. Fair share. A large consumer may hold no more than is still free, which is half of the pool if it is alone.
+     * Beyond that its new calls or bytes are rejected; existing ones are unaffected.
      *
-     * 2. Eviction. Many small consumers can fill a pool without breaking rule 1. Rejecting the next arrival would then
-     *    hit the innocent, so the pool evicts the reservations with the highest product of size and time without
-     *    progress, until an eighth of it is free. Eviction runs on the victim's event loop.
+     * <p>2. Eviction. Many small consumers can fill a pool without breaking rule 1. Rejecting the next arrival would
+     * penalize well-behaved clients, so the pool evicts the reservations with the highest product of size and time
+     * without progress, until an eighth of it is free. Eviction runs on the victim's event loop.
      *
-     * 3. Hard limit. Until the victims have let go, the pool may be overdrawn by half. Beyond that only the smallest
-     *    consumers are served.
+     * <p>3. Hard limit. Until the victims have released their memory, the pool may be overdrawn by half. Beyond that
+     * only the smallest consumers are admitted.
      */
 
     /** The status of a call that is rejected because too many connections or calls are open. */
@@ -56,16 +58,16 @@ public final class RequestBudget {
 
     private static final Logger LOG = LoggerFactory.getLogger(RequestBudget.class);
 
-    /** Hundreds of requests of the default maximum size; a larger heap does not need more of them at a time. */
+    /** Enough for hundreds of concurrent requests of the default maximum size, regardless of the heap size. */
     private static final long MAX_REQUEST_POOL_BYTES = 512L << 20;
 
-    /** Thousands of TLS connections that have yet to log in. */
+    /** Enough for thousands of TLS connections that have not authenticated yet. */
     private static final long MAX_UNAUTHENTICATED_CALL_POOL_BYTES = 512L << 20;
 
-    /** A TLS connection with a few dozen calls. */
+    /** Enough for a TLS connection with a few dozen calls. */
     private static final long SMALL_CALL_BYTES = 128 << 10;
 
-    /** A few requests of the usual size. */
+    /** Enough for a few requests of typical size. */
     private static final long SMALL_REQUEST_BYTES = 16 << 10;
 
     /** Caps the weight of idle time, or an old idle connection would be evicted before a new huge one. */
@@ -74,7 +76,7 @@ public final class RequestBudget {
     /** A request up to this size is covered by {@link #CALL_BYTES}. */
     private static final int INLINE_REQUEST_BYTES = 512;
 
-    /** Longer than a request may wait for the log or for a leader by default. */
+    /** How long a delivered request is assumed to be in use; exceeds the default request timeout. */
     private static final long PROCESSING_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     /** Backoff after a scan that did not find enough victims. */
@@ -126,7 +128,7 @@ public final class RequestBudget {
         return List.of(authenticated.calls, authenticated.requests, unauthenticated.calls, unauthenticated.requests);
     }
 
-    /** Returns the bytes that are reserved now. */
+    /** Returns the number of bytes currently reserved. */
     public long usedBytes() {
         return pools().stream().mapToLong(pool -> pool.usedBytes.get()).sum();
     }
@@ -145,23 +147,23 @@ public final class RequestBudget {
      * Opens the account of a new connection.
      *
      * @param client identifies the connection in the log
-     * @param disconnect closes the connection if it is evicted; runs on {@code loop}
+     * @param disconnect closes the connection if it is evicted; runs on {@code eventLoop}
      */
-    public Account open(ScheduledExecutorService loop, Object client, Runnable disconnect) {
-        return new Account(loop, client, disconnect);
+    public Account open(ScheduledExecutorService eventLoop, Object client, Runnable disconnect) {
+        return new Account(eventLoop, client, disconnect);
     }
 
-    /** What one connection holds. */
+    /** The memory charged to one connection. */
     public final class Account {
-        private final ScheduledExecutorService loop;
+        private final ScheduledExecutorService eventLoop;
         private final Object client;
         private final Reservation calls;
         private Tier tier = unauthenticated;
         private long requestBytes;
         private boolean closed;
 
-        private Account(ScheduledExecutorService loop, Object client, Runnable disconnect) {
-            this.loop = loop;
+        private Account(ScheduledExecutorService eventLoop, Object client, Runnable disconnect) {
+            this.eventLoop = eventLoop;
             this.client = client;
             calls = new Reservation(this, disconnect);
         }
@@ -176,12 +178,12 @@ public final class RequestBudget {
             calls.set(calls.bytes);
         }
 
-        /** Charges memory that the connection already holds; false if it has to be closed. */
+        /** Charges memory that the connection already holds. Returns false if the connection must be closed. */
         public boolean chargeConnection(long deltaBytes) {
             return closed || calls.resize(calls.bytes + deltaBytes, false);
         }
 
-        /** Charges a new call; false if it has to be rejected. */
+        /** Charges a new call. Returns false if the call must be rejected. */
         public boolean tryOpenCall(long bytes) {
             return closed || calls.resize(calls.bytes + bytes, true);
         }
@@ -229,7 +231,7 @@ public final class RequestBudget {
             return resize(newBytes, true);
         }
 
-        /** Notes that a request is complete, so that the memory of the next one does not look stalled. */
+        /** Records that a request is complete, so that the next one does not appear stalled. */
         public void markProgress() {
             if (bytes > 0) {
                 idleSinceNanos = nanoTime.getAsLong();
@@ -242,8 +244,9 @@ public final class RequestBudget {
         }
 
         /**
-         * Like {@link #tryResize}, for a complete request that is about to be handed to its service. The request of an
-         * authenticated connection is not evicted for some seconds, because failing its call would not undo a write.
+         * Like {@link #tryResize}, for a complete request that is about to be delivered to its service. On an
+         * authenticated connection the request is exempt from eviction for ten seconds, because failing its call would
+         * not undo a write.
          */
         public boolean tryRetain(long requestBytes) {
             if (!tryResize(requestBytes <= INLINE_REQUEST_BYTES ? 0 : requestBytes)) {
@@ -257,20 +260,20 @@ public final class RequestBudget {
 
         /**
          * Releases a {@linkplain #tryRetain retained} request whose call was cancelled. The service may still have it
-         * in a queue, so it stays charged for those seconds, or until {@link #release}.
+         * queued, so it stays charged until its exemption expires or {@link #release} is called.
          */
         public void releaseWhenProcessed() {
             long delayNanos = bytes == 0 ? 0 : idleSinceNanos - nanoTime.getAsLong();
             if (delayNanos > 0) {
-                var _ = account.loop.schedule(this::release, delayNanos, TimeUnit.NANOSECONDS);
+                var _ = account.eventLoop.schedule(this::release, delayNanos, TimeUnit.NANOSECONDS);
             } else {
                 release();
             }
         }
 
         /**
-         * Like {@link #tryResize}, for a complete HTTP response that waits for the client. It counts as one request at
-         * most, so that a large profile can still be downloaded.
+         * Like {@link #tryResize}, for a complete HTTP response that the client has not read yet. The charge is capped
+         * at the maximum size of one request, so that a large profile can still be downloaded.
          */
         boolean tryRetainResponse(int responseBytes) {
             return tryResize(Math.min(responseBytes, currentPool().largeBytes));
@@ -304,30 +307,30 @@ public final class RequestBudget {
 
         private void set(long newBytes) {
             long oldBytes = bytes;
-            Pool from = pool;
-            Pool to = newBytes == 0 ? null : currentPool();
+            Pool oldPool = pool;
+            Pool newPool = newBytes == 0 ? null : currentPool();
             bytes = newBytes;
-            pool = to;
+            pool = newPool;
             if (!isForCalls()) {
                 account.requestBytes += newBytes - oldBytes;
             }
-            if (to != null && to == from) {
-                to.usedBytes.addAndGet(newBytes - oldBytes);
+            if (newPool != null && newPool == oldPool) {
+                newPool.usedBytes.addAndGet(newBytes - oldBytes);
                 return;
             }
-            if (from != null) {
-                from.reservations.remove(this);
-                from.usedBytes.addAndGet(-oldBytes);
+            if (oldPool != null) {
+                oldPool.reservations.remove(this);
+                oldPool.usedBytes.addAndGet(-oldBytes);
             }
-            if (to != null) {
+            if (newPool != null) {
                 markProgress();
-                to.usedBytes.addAndGet(newBytes);
-                to.reservations.add(this);
+                newPool.usedBytes.addAndGet(newBytes);
+                newPool.reservations.add(this);
             }
         }
     }
 
-    /** A reservation as a scan saw it. */
+    /** A snapshot of a reservation, taken by an eviction scan. */
     private record Candidate(Reservation reservation, long bytes, long idleSinceNanos) {
         double score(long nowNanos) {
             return (double) bytes * Math.min(nowNanos - idleSinceNanos, MAX_IDLE_NANOS);
@@ -392,8 +395,7 @@ public final class RequestBudget {
             }
             long excess = usedBytes.get() - evictingBytes.get() - (limitBytes - limitBytes / 8);
             if (candidates.stream().mapToLong(Candidate::bytes).sum() < excess) {
-                nextScanNanos =
-                        now + RESCAN_NANOS; // requests being processed fill the pool, and will end by themselves
+                nextScanNanos = now + RESCAN_NANOS; // the pool is full of requests in progress, which will complete
                 return;
             }
             candidates.sort(Comparator.comparingDouble(candidate -> -candidate.score(now)));
@@ -402,7 +404,7 @@ public final class RequestBudget {
                 excess -= victim.bytes;
                 victim.reservation.evicting = true;
                 evictingBytes.addAndGet(victim.bytes);
-                victim.reservation.account.loop.execute(() -> evict(victim));
+                victim.reservation.account.eventLoop.execute(() -> evict(victim));
             }
         }
 

@@ -10,7 +10,7 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.DefaultChannelPromise;
 
 /** A send under way: tells its stream and connection when its bytes are gone. Owned by the connection's loop. */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class SendPromise extends DefaultChannelPromise implements ChannelFutureListener {
 
     private final ServerConnection connection;

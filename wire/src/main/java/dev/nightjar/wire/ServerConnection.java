@@ -46,7 +46,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A stream that takes no more bytes waits in {@link BlockedStreams} until there is reason to ask it again.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class ServerConnection extends Http2ConnectionHandler {
 
     private static final Logger LOG = LoggerFactory.getLogger(ServerConnection.class);
@@ -87,7 +87,7 @@ final class ServerConnection extends Http2ConnectionHandler {
             Http2ConnectionEncoder encoder,
             Http2Settings settings,
             PortConfig config,
-            TurnDistributor turns) {
+            QuotaByteDistributor turns) {
         super(decoder, encoder, settings, true);
         this.config = config;
         var pingRule = new PingRule(config.limits().keepaliveMinTime().toNanos());
@@ -150,7 +150,7 @@ final class ServerConnection extends Http2ConnectionHandler {
         return keepalive;
     }
 
-    // ---- life ----
+    // ---- Lifecycle ----
 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) throws Exception {
@@ -247,7 +247,7 @@ final class ServerConnection extends Http2ConnectionHandler {
     protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out) throws Exception {
         int from = in.readerIndex();
         super.decode(ctx, in, out);
-        headerBlock.consumed(in, from, in.readerIndex());
+        headerBlock.onConsumed(in, from, in.readerIndex());
     }
 
     private void chargeBuffers(Channel channel) {

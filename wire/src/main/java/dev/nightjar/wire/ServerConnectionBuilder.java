@@ -28,9 +28,9 @@ public final class ServerConnectionBuilder
     private static final float REFILL_AT = 0.5f;
 
     private final PortConfig config;
-    private final TurnDistributor turns;
+    private final QuotaByteDistributor turns;
 
-    private ServerConnectionBuilder(PortConfig config, TurnDistributor turns) {
+    private ServerConnectionBuilder(PortConfig config, QuotaByteDistributor turns) {
         this.config = config;
         this.turns = turns;
     }
@@ -38,7 +38,7 @@ public final class ServerConnectionBuilder
     public static ServerConnection build(PortConfig config) {
         var connection = new DefaultHttp2Connection(true, 0);
         connection.local().flowController(new DefaultHttp2LocalFlowController(connection, REFILL_AT, true));
-        var turns = new TurnDistributor(connection);
+        var turns = new QuotaByteDistributor(connection);
         connection.remote().flowController(new DefaultHttp2RemoteFlowController(connection, turns));
         int resets = config.tuning().rstFrames();
         return new ServerConnectionBuilder(config, turns)

@@ -37,7 +37,7 @@ import org.slf4j.LoggerFactory;
  * too, or one after the other on an executor. The service may use the call from any thread: what it does is moved to
  * the loop, in order.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class ServiceCall<Q, R> extends ServerCall<Q, R> implements RawCall.Listener {
 
     private static final Logger LOG = LoggerFactory.getLogger(ServiceCall.class);
@@ -220,7 +220,7 @@ final class ServiceCall<Q, R> extends ServerCall<Q, R> implements RawCall.Listen
         ByteBuf framed = null;
         try (InputStream in = method.getMethodDescriptor().streamResponse(message)) {
             int expected = in instanceof KnownLength ? in.available() : FIRST_BUFFER_BYTES;
-            framed = call.connection().ctx().alloc().directBuffer(MessageAssembler.PREFIX_BYTES + expected);
+            framed = call.connection().ctx().alloc().directBuffer(MessageDeframer.PREFIX_BYTES + expected);
             framed.writeByte(0).writeInt(0);
             try (var out = new ByteBufOutputStream(framed)) {
                 if (in instanceof Drainable drainable) {
@@ -229,7 +229,7 @@ final class ServiceCall<Q, R> extends ServerCall<Q, R> implements RawCall.Listen
                     in.transferTo(out);
                 }
             }
-            framed.setInt(framed.readerIndex() + 1, framed.readableBytes() - MessageAssembler.PREFIX_BYTES);
+            framed.setInt(framed.readerIndex() + 1, framed.readableBytes() - MessageDeframer.PREFIX_BYTES);
             whole = true;
             return framed;
         } catch (IOException e) {

@@ -26,7 +26,7 @@ public final class ServiceHandler<Q, R> implements RawHandler {
     public RawCall.Listener start(RawCall call, Http2Headers headers) {
         Metadata metadata;
         try {
-            metadata = MetadataCodec.read(headers);
+            metadata = MetadataCodec.readMetadata(headers);
         } catch (IllegalArgumentException e) {
             call.finish(Status.INTERNAL.withDescription(e.getMessage()), new Metadata());
             return RawCall.Listener.DEAF;

@@ -91,6 +91,6 @@ final class StreamRouter {
     }
 
     private void refuse(Http2Stream stream, HttpResponseStatus http, Status status) {
-        connection.output().writeEnd(stream, GrpcHeaders.endOnly(http.code(), status, new Metadata()));
+        connection.output().writeEnd(stream, GrpcHeaders.trailersOnly(http.code(), status, new Metadata()));
     }
 }

@@ -29,7 +29,7 @@ import java.util.Map;
 import java.util.function.Function;
 
 /** A call over a WebSocket, the last one of its connection. Owned by the connection's loop. */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class WebSocketCall extends SoleCall {
 
     /** A frame may be that much longer than a message: in text, bytes grow by a third. */

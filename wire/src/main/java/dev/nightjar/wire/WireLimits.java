@@ -7,17 +7,18 @@ package dev.nightjar.wire;
 import java.time.Duration;
 
 /**
- * The limits of a port.
+ * The configurable limits of a port.
  *
- * @param maxMessageBytes largest request message after decompression
- * @param maxHeaderListBytes largest list of request headers
- * @param maxConcurrentStreams calls at a time on one connection, unsigned
- * @param maxConnections connections at a time, further ones are closed at once
- * @param keepaliveMinTime clients may not ping more often than this
- * @param keepaliveInterval idle time after which the server pings, zero for never
- * @param keepaliveTimeout how long the answer to a ping may take
- * @param streamQueueBytes bytes queued for one call beyond which it is not writable
- * @param unreadBytes bytes queued for all calls together, beyond which none takes more than one piece at a time
+ * @param maxMessageBytes maximum size of a request message after decompression
+ * @param maxHeaderListBytes maximum total size of the request headers
+ * @param maxConcurrentStreams maximum number of concurrent calls per connection
+ * @param maxConnections maximum number of connections; further ones are closed immediately
+ * @param keepaliveMinTime minimum interval between client pings
+ * @param keepaliveInterval idle time after which the server sends a ping; zero disables pings
+ * @param keepaliveTimeout how long the server waits for the acknowledgement of a ping
+ * @param streamQueueBytes queued response bytes at which a call becomes unwritable
+ * @param unreadBytes budget for the queued response bytes of all calls together; the per-call limit shrinks as it fills
+ *     up
  */
 public record WireLimits(
         int maxMessageBytes,
@@ -31,18 +32,17 @@ public record WireLimits(
         long unreadBytes) {
 
     /**
-     * Several times the largest tokens in use. Each connection can hold an unfinished list of this size, and one that
-     * comes in many fragments is copied again and again.
+     * Several times the size of the largest known tokens. Kept low because each connection can hold an incomplete
+     * header list, which is copied repeatedly if it arrives in many fragments.
      */
     private static final int MAX_HEADER_LIST_BYTES = 64 * 1024;
 
-    /** Bytes that may wait for a slow reader of one call. */
     private static final int STREAM_QUEUE_BYTES = 1024 * 1024;
 
-    /** Enough for a hundred slow readers with all that each may have; a small part of what a server should have. */
-    private static final long UNREAD_BYTES = 128L << 20;
+    /** Lets about a hundred slow readers fill their stream queues. */
+    private static final long BACKLOG_BYTES = 128L << 20;
 
-    /** What etcd does by default. */
+    /** Returns the defaults, which match etcd's where it has the same limit. */
     public static WireLimits defaults() {
         return new WireLimits(
                 2 * 1024 * 1024,
@@ -53,6 +53,6 @@ public record WireLimits(
                 Duration.ofHours(2),
                 Duration.ofSeconds(20),
                 STREAM_QUEUE_BYTES,
-                UNREAD_BYTES);
+                BACKLOG_BYTES);
     }
 }

@@ -6,21 +6,21 @@ package dev.nightjar.wire;
 
 import io.grpc.Status;
 
-/** Counts what passes; called on the event loops. */
+/** Receives call, message and connection events for metrics. Called on the event loops; must be thread-safe. */
 public interface WireObserver {
 
-    /** A call to a known method began. */
+    /** Called when a call to a registered method starts. */
     default void callStarted(String fullMethod) {}
 
-    /** A call to a known method ended. */
+    /** Called when a call to a registered method ends, with its duration. */
     default void callEnded(String fullMethod, Status.Code code, long nanos) {}
 
-    /** A message came in. */
+    /** Called for each request message, with its uncompressed size. */
     default void messageReceived(String fullMethod, int bytes) {}
 
-    /** Messages went out. */
+    /** Called when response messages are queued, with their total size excluding prefixes. */
     default void messagesSent(String fullMethod, int messages, int bytes) {}
 
-    /** A connection was opened (+1) or closed (-1). */
+    /** Called when a connection is opened (+1) or closed (-1). */
     default void connections(int delta) {}
 }

@@ -16,29 +16,29 @@ import io.netty.handler.ssl.SslHandler;
 import java.net.SocketAddress;
 import java.util.List;
 
-/** The TLS that a port speaks. Asked and told on the port's loops, so it must not block for long. */
+/** The TLS configuration of a port. Called on the event loops, so implementations must not block for long. */
 @FunctionalInterface
 public interface WireTls {
 
     /**
-     * The context for a connection that begins now; certificates may change from one to the next. It must offer
-     * {@code h2} and {@code http/1.1}: see {@link #alpn}.
+     * Returns the context for a new connection; certificates may change between calls. The context must offer the
+     * protocols of {@link #alpn}.
      */
     SslContext context();
 
-    /** What encrypts a connection that begins now. */
+    /** Creates the TLS handler for a new connection. */
     default SslHandler handler(ByteBufAllocator alloc, SocketAddress client) {
         return context().newHandler(alloc);
     }
 
     /**
-     * A handshake failed; not told of clients that only went away.
+     * Called when a handshake fails, unless the client merely disconnected.
      *
-     * @param serverName which host the client asked for, empty if it named none
+     * @param serverName the SNI host name, or empty if the client sent none
      */
     default void refused(SocketAddress client, String serverName, Throwable cause) {}
 
-    /** The protocols that a port speaks, for {@code SslContextBuilder.applicationProtocolConfig}. */
+    /** Returns the ALPN configuration for {@code h2} and {@code http/1.1}. */
     static ApplicationProtocolConfig alpn() {
         return new ApplicationProtocolConfig(
                 Protocol.ALPN,
@@ -48,7 +48,7 @@ public interface WireTls {
                 ApplicationProtocolNames.HTTP_1_1);
     }
 
-    /** Cipher suites that HTTP/2 allows, for {@code SslContextBuilder.ciphers} where no others are asked for. */
+    /** Returns the default cipher suites, which are those that HTTP/2 permits. */
     static List<String> ciphers() {
         return Http2SecurityUtil.CIPHERS;
     }

@@ -186,7 +186,7 @@ class LimitsTest {
     void a_connection_that_says_nothing_is_closed() throws Exception {
         var defaults = PortTuning.defaults();
         try (var port = withTuning(new PortTuning(
-                new Newcomers.Limits(Duration.ofMillis(100), 10),
+                new PendingHandshakes.Limits(Duration.ofMillis(100), 10),
                 defaults.headerTimeout(),
                 defaults.answers(),
                 defaults.rstFrames()))) {

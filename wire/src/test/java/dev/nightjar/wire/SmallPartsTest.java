@@ -80,14 +80,14 @@ class SmallPartsTest {
     void binary_metadata_is_read_with_and_without_padding_and_in_lists() {
         Http2Headers headers =
                 new DefaultHttp2Headers().add("x-bin", "AAE=, AAE,").add("x-bin", "/w");
-        assertThat(MetadataCodec.read(headers).getAll(BINARY))
+        assertThat(MetadataCodec.readMetadata(headers).getAll(BINARY))
                 .containsExactly(new byte[] {0, 1}, new byte[] {0, 1}, new byte[0], new byte[] {-1});
     }
 
     @Test
     void metadata_that_is_not_base64_is_named() {
         Http2Headers headers = new DefaultHttp2Headers().add("x-bin", "not base64!");
-        assertThatThrownBy(() -> MetadataCodec.read(headers))
+        assertThatThrownBy(() -> MetadataCodec.readMetadata(headers))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessage("malformed binary metadata \"not base64!\" in header \"x-bin\"");
     }
@@ -101,7 +101,7 @@ class SmallPartsTest {
                 .add("te", "trailers")
                 .add("x$y", "no metadata name")
                 .add("user-agent", "test");
-        assertThat(MetadataCodec.read(headers).keys()).containsExactly("user-agent");
+        assertThat(MetadataCodec.readMetadata(headers).keys()).containsExactly("user-agent");
     }
 
     @Test
@@ -109,7 +109,7 @@ class SmallPartsTest {
         var metadata = new Metadata();
         metadata.put(Metadata.Key.of("grpc-status", Metadata.ASCII_STRING_MARSHALLER), "0");
         metadata.put(Metadata.Key.of("x-other", Metadata.ASCII_STRING_MARSHALLER), "1");
-        Http2Headers end = GrpcHeaders.end(io.grpc.Status.ABORTED, metadata);
+        Http2Headers end = GrpcHeaders.trailers(io.grpc.Status.ABORTED, metadata);
         assertThat(end.getAll("grpc-status")).hasSize(1).first().hasToString("10");
         assertThat(end.get("x-other")).hasToString("1");
     }

@@ -358,7 +358,7 @@ class TlsTest {
     void whoever_does_not_speak_in_time_is_closed_and_who_has_spoken_is_not() throws Exception {
         PortTuning defaults = PortTuning.defaults();
         var hasty = new PortTuning(
-                new Newcomers.Limits(Duration.ofMillis(500), 100),
+                new PendingHandshakes.Limits(Duration.ofMillis(500), 100),
                 defaults.headerTimeout(),
                 defaults.answers(),
                 defaults.rstFrames());

@@ -7,37 +7,36 @@ package dev.nightjar.wire.client;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 
-/**
- * A long-lived gRPC call to another server, with messages both ways. Owned by its event loop: all methods are called on
- * it.
- */
+/** A long-lived bidirectional gRPC call to another server. All methods must be called on its event loop. */
 public interface ClientStream {
 
     /**
-     * Queues a message with its five-byte prefix and takes over the buffer. It leaves at the end of the loop's turn, or
-     * when the server takes it. After the call's end it is dropped.
+     * Queues a message with its five-byte prefix and takes ownership of the buffer. The message is flushed at the end
+     * of the current event loop iteration, subject to flow control, or discarded if the call has ended.
      */
     void send(ByteBuf framedMessage);
 
-    /** Ends the call and its connection; the listener is told, unless it was before. */
+    /** Closes the call and its connection, and notifies the listener unless the call has already ended. */
     void close();
 
-    /** What happens to the call. If a method throws, the call ends. */
+    /** Receives the events of a call on its event loop. An exception from a callback ends the call. */
     interface Listener {
 
-        /** A whole message without prefix; borrowed: copy or retain it to keep it. */
+        /** Called with a complete message without its prefix. Copy or retain the buffer to use it later. */
         void onMessage(ByteBuf message);
 
-        /** So many bytes, prefixes included, have left for the socket or were dropped; also after the end. */
+        /**
+         * Called when bytes, including prefixes, were written to the socket or discarded; may follow {@link #onClosed}.
+         */
         void onSent(int bytes);
 
-        /** The server has answered a ping, so many nanoseconds after it was queued. */
+        /** Called when the server acknowledges a ping, with the time since the ping was queued. */
         default void onRoundTrip(long nanos) {}
 
         /**
-         * The call is over, or has never begun. Called once.
+         * Called once when the call has ended or could not be established.
          *
-         * @param reason the server's status; {@link Status#UNAVAILABLE} if it was not the server who ended it
+         * @param reason the server's status, or {@link Status#UNAVAILABLE} if the connection failed or was closed
          */
         void onClosed(Status reason);
     }

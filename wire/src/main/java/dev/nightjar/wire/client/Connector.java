@@ -28,9 +28,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Opens one connection to whichever address of a host accepts first. Confined to its event loop.
+ * Connects to whichever address of a host accepts first. Not thread-safe; confined to the event loop.
  *
- * <p>Attempts are staggered as in RFC 8305. While they get no response the name is resolved again, because the previous
+ * <p>Attempts are staggered as in RFC 8305. While they are pending, the name is resolved again, because the previous
  * address of a host that has moved often drops packets silently.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // every outcome is reported through the promise
@@ -40,47 +40,47 @@ final class Connector {
     private static final long STAGGER_MILLIS = 250;
 
     private final EventLoops loops;
-    private final EventLoop loop;
-    private final Lookups lookups;
+    private final EventLoop eventLoop;
+    private final Resolver resolver;
     private final Destination destination;
     private final Promise<Channel> connected;
-    private final Set<InetAddress> known = new HashSet<>();
+    private final Set<InetAddress> seen = new HashSet<>();
     private final Queue<SocketAddress> untried = new ArrayDeque<>();
     private final Set<Channel> pending = new HashSet<>();
     private @Nullable Throwable firstFailure;
     private boolean resolving;
 
     /**
-     * @param address unresolved, if there is only a name
-     * @param rotation selects the address of a name that is tried first
-     * @param fallback is tried after the addresses of a name
+     * @param address may be unresolved
+     * @param rotation selects which of the resolved addresses is tried first
+     * @param fallback tried after the resolved addresses
      */
     record Destination(
             SocketAddress address, int rotation, @Nullable InetAddress fallback) {}
 
-    private Connector(EventLoops loops, EventLoop loop, Lookups lookups, Destination destination) {
+    private Connector(EventLoops loops, EventLoop eventLoop, Resolver resolver, Destination destination) {
         this.loops = loops;
-        this.loop = loop;
-        this.lookups = lookups;
+        this.eventLoop = eventLoop;
+        this.resolver = resolver;
         this.destination = destination;
-        this.connected = loop.newPromise();
+        this.connected = eventLoop.newPromise();
     }
 
     /**
-     * Starts to connect, from any thread. There is no timeout: the caller has to {@link #abort}.
+     * Starts connecting; may be called from any thread. There is no timeout, so the caller must {@link #abort}.
      *
-     * @return an active channel without handlers; listeners added on the loop run before anything is read
+     * @return an active channel without handlers; listeners added on the event loop run before the first read
      */
-    static Future<Channel> connect(EventLoops loops, EventLoop loop, Lookups lookups, Destination destination) {
-        Connector connector = new Connector(loops, loop, lookups, destination);
-        loop.execute(connector::start);
+    static Future<Channel> connect(EventLoops loops, EventLoop eventLoop, Resolver resolver, Destination destination) {
+        Connector connector = new Connector(loops, eventLoop, resolver, destination);
+        eventLoop.execute(connector::start);
         return connector.connected;
     }
 
-    /** Stops connecting, or closes the connection. */
-    static void abort(Future<Channel> connecting) {
-        if (!connecting.cancel(false) && connecting.isSuccess()) {
-            connecting.getNow().close();
+    /** Cancels the attempt, or closes the channel if it has succeeded. */
+    static void abort(Future<Channel> connectFuture) {
+        if (!connectFuture.cancel(false) && connectFuture.isSuccess()) {
+            connectFuture.getNow().close();
         }
     }
 
@@ -96,23 +96,24 @@ final class Connector {
             attempt(new InetSocketAddress(literal, inet.getPort()));
             return;
         }
-        Future<?> timer = loop.scheduleWithFixedDelay(() -> advance(inet), 0, STAGGER_MILLIS, TimeUnit.MILLISECONDS);
+        Future<?> timer =
+                eventLoop.scheduleWithFixedDelay(() -> onStaggerTimer(inet), 0, STAGGER_MILLIS, TimeUnit.MILLISECONDS);
         connected.addListener(_ -> timer.cancel(false));
     }
 
-    private void advance(InetSocketAddress name) {
+    private void onStaggerTimer(InetSocketAddress name) {
         if (!untried.isEmpty()) {
             attempt(untried.remove());
         } else if (!resolving) {
             resolving = true;
-            lookups.resolve(name.getHostString())
-                    .whenComplete((found, failure) -> resolved(candidates(found), name.getPort(), failure));
+            resolver.resolve(name.getHostString())
+                    .whenComplete((resolved, failure) -> onResolved(candidates(resolved), name.getPort(), failure));
         }
     }
 
-    /** The addresses to try, in order; {@code found} is null if the lookup failed. Any thread. */
-    private List<InetAddress> candidates(@Nullable List<InetAddress> found) {
-        List<InetAddress> addresses = found == null ? new ArrayList<>() : new ArrayList<>(found);
+    /** Returns the addresses to try, in order; {@code resolved} is null if the lookup failed. Thread-safe. */
+    private List<InetAddress> candidates(@Nullable List<InetAddress> resolved) {
+        List<InetAddress> addresses = resolved == null ? new ArrayList<>() : new ArrayList<>(resolved);
         Collections.rotate(addresses, -destination.rotation());
         InetAddress fallback = destination.fallback();
         if (fallback != null) {
@@ -121,23 +122,23 @@ final class Connector {
         return addresses;
     }
 
-    private void resolved(List<InetAddress> addresses, int port, @Nullable Throwable failure) {
-        if (loop.isShuttingDown()) {
+    private void onResolved(List<InetAddress> addresses, int port, @Nullable Throwable failure) {
+        if (eventLoop.isShuttingDown()) {
             return;
         }
-        loop.execute(() -> {
+        eventLoop.execute(() -> {
             resolving = false;
             for (InetAddress address : addresses) {
-                if (known.add(address)) {
+                if (seen.add(address)) {
                     untried.add(new InetSocketAddress(address, port));
                 }
             }
-            next(failure);
+            tryNext(failure);
         });
     }
 
     /** Tries the next address, or fails if no attempt is left. */
-    private void next(@Nullable Throwable failure) {
+    private void tryNext(@Nullable Throwable failure) {
         if (firstFailure == null) {
             firstFailure = failure;
         }
@@ -153,7 +154,7 @@ final class Connector {
             return;
         }
         ChannelFuture attempt = new Bootstrap()
-                .group(loop)
+                .group(eventLoop)
                 .channel(loops.clientChannel(address))
                 .disableResolver()
                 .handler(new ChannelInboundHandlerAdapter() {
@@ -171,7 +172,7 @@ final class Connector {
         attempt.addListener(done -> {
             if (!done.isSuccess()) {
                 pending.remove(attempt.channel());
-                next(done.cause());
+                tryNext(done.cause());
             }
         });
     }

@@ -29,32 +29,32 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
-/** Asks other servers for pages, over HTTP/1.1 and a connection for each. Immutable; any thread. */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+/** A minimal HTTP/1.1 client for GET requests, with one connection per request. Thread-safe. */
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 public final class PageClient {
     private final EventLoops loops;
-    private final Lookups lookups;
-    private final int mostBytes;
+    private final Resolver resolver;
+    private final int maxBodyBytes;
 
-    /** What a server has answered. */
+    /** A complete response, with the body decoded as UTF-8. */
     public record Page(int status, HttpHeaders headers, String body) {}
 
     /**
-     * @param lookups runs the search for the addresses of host names, which blocks
-     * @param mostBytes longest page that is taken
+     * @param resolver runs blocking DNS lookups
+     * @param maxBodyBytes the maximum size of a response body
      */
-    public PageClient(EventLoops loops, Executor lookups, int mostBytes) {
+    public PageClient(EventLoops loops, Executor resolver, int maxBodyBytes) {
         this.loops = loops;
-        this.lookups = new Lookups(lookups);
-        this.mostBytes = mostBytes;
+        this.resolver = new Resolver(resolver);
+        this.maxBodyBytes = maxBodyBytes;
     }
 
     /**
-     * Asks for a page. Whoever has waited long enough completes the future, which ends the connection.
+     * Sends a GET request. There is no timeout; completing the returned future closes the connection.
      *
-     * @param address unresolved, if there is only a name
+     * @param address may be unresolved
      * @param tls null for plaintext
-     * @param path begins with a slash
+     * @param path starts with a slash
      */
     public CompletableFuture<Page> get(SocketAddress address, @Nullable SslContext tls, String path) {
         String host = address instanceof InetSocketAddress inet ? inet.getHostString() : "localhost";
@@ -63,36 +63,37 @@ public final class PageClient {
         request.headers()
                 .set(HttpHeaderNames.HOST, (host.indexOf(':') < 0 ? host : "[" + host + "]") + ":" + port)
                 .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
-        var page = new CompletableFuture<Page>();
-        Future<Channel> connecting =
-                Connector.connect(loops, loops.all().getFirst(), lookups, new Connector.Destination(address, 0, null));
-        connecting.addListener(connected -> {
+        var result = new CompletableFuture<Page>();
+        Future<Channel> connectFuture =
+                Connector.connect(loops, loops.all().getFirst(), resolver, new Connector.Destination(address, 0, null));
+        connectFuture.addListener(connected -> {
             if (!connected.isSuccess()) {
-                page.completeExceptionally(connected.cause());
+                result.completeExceptionally(connected.cause());
                 return;
             }
-            Channel channel = connecting.getNow();
-            channel.pipeline().addLast(new HttpClientCodec(), new HttpObjectAggregator(mostBytes), new Answer(page));
+            Channel channel = connectFuture.getNow();
+            channel.pipeline()
+                    .addLast(
+                            new HttpClientCodec(), new HttpObjectAggregator(maxBodyBytes), new ResponseHandler(result));
             if (tls != null) {
                 channel.pipeline().addFirst(tls.newHandler(channel.alloc(), host, port));
             }
             channel.writeAndFlush(request).addListener(ChannelFutureListener.FIRE_EXCEPTION_ON_FAILURE);
         });
-        page.whenComplete((_, _) -> Connector.abort(connecting));
-        return page;
+        result.whenComplete((_, _) -> Connector.abort(connectFuture));
+        return result;
     }
 
-    /** Waits for the response. */
-    private static final class Answer extends SimpleChannelInboundHandler<FullHttpResponse> {
-        private final CompletableFuture<Page> page;
+    private static final class ResponseHandler extends SimpleChannelInboundHandler<FullHttpResponse> {
+        private final CompletableFuture<Page> result;
 
-        Answer(CompletableFuture<Page> page) {
-            this.page = page;
+        ResponseHandler(CompletableFuture<Page> result) {
+            this.result = result;
         }
 
         @Override
         protected void channelRead0(ChannelHandlerContext ctx, FullHttpResponse response) {
-            page.complete(new Page(
+            result.complete(new Page(
                     response.status().code(),
                     response.headers(),
                     response.content().toString(StandardCharsets.UTF_8)));
@@ -100,12 +101,12 @@ public final class PageClient {
 
         @Override
         public void channelInactive(ChannelHandlerContext ctx) {
-            page.completeExceptionally(new IOException("the connection was closed without an answer"));
+            result.completeExceptionally(new IOException("the connection was closed without a response"));
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-            page.completeExceptionally(cause);
+            result.completeExceptionally(cause);
         }
     }
 }

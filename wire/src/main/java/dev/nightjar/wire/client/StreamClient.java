@@ -5,7 +5,6 @@
 package dev.nightjar.wire.client;
 
 import dev.nightjar.wire.EventLoops;
-import dev.nightjar.wire.Peers;
 import dev.nightjar.wire.grpc.GrpcHeaders;
 import io.grpc.Status;
 import io.netty.channel.Channel;
@@ -29,23 +28,23 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Opens long-lived gRPC calls to other servers. Each has a connection of its own, so that the bytes of one never hold
- * up another. Immutable.
+ * Opens long-lived gRPC calls to other servers. Each call has its own connection, which avoids head-of-line blocking
+ * between calls. Thread-safe.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // whether a connection comes about is told to the call's listener
+@SuppressWarnings("FutureReturnValueIgnored") // connection failures are reported to the call's listener
 public final class StreamClient {
 
-    /** What may lie between the flow control and the socket: much enough to keep a fast network busy. */
-    private static final WriteBufferWaterMark WRITES = new WriteBufferWaterMark(64 * 1024, 512 * 1024);
+    /** Buffers enough between the flow controller and the socket to saturate a fast network. */
+    private static final WriteBufferWaterMark WRITE_WATER_MARK = new WriteBufferWaterMark(64 * 1024, 512 * 1024);
 
     private final EventLoops loops;
-    private final Lookups lookups;
+    private final Resolver resolver;
     private final Limits limits;
 
     /**
-     * @param maxMessageBytes largest message that is taken
-     * @param openTimeout how long it may take until the server has accepted a call
-     * @param pingInterval the server is pinged this often, and given up if nothing comes from one time to the next
+     * @param maxMessageBytes the maximum size of an inbound message
+     * @param openTimeout the time allowed for connecting and receiving the response headers
+     * @param pingInterval the interval between pings; the call fails if nothing is received for a whole interval
      */
     public record Limits(int maxMessageBytes, Duration openTimeout, Duration pingInterval) {}
 
@@ -65,12 +64,12 @@ public final class StreamClient {
             int attempt,
             @Nullable InetAddress fallback) {
 
-        /** A first attempt. */
+        /** Creates the target for a first attempt, without a fallback address. */
         public Target(SocketAddress address, String fullMethod, @Nullable SslContext tls) {
             this(address, fullMethod, tls, 0, null);
         }
 
-        /** The server's name, for its certificate. */
+        /** Returns the name that the server's certificate must match. */
         private String host() {
             return address instanceof InetSocketAddress inet ? inet.getHostString() : "localhost";
         }
@@ -80,65 +79,68 @@ public final class StreamClient {
         }
     }
 
-    /** @param lookups runs the search for the addresses of host names, which blocks */
-    public StreamClient(EventLoops loops, Executor lookups, Limits limits) {
+    /** @param resolver runs blocking DNS lookups */
+    public StreamClient(EventLoops loops, Executor resolver, Limits limits) {
         this.loops = loops;
-        this.lookups = new Lookups(lookups);
+        this.resolver = new Resolver(resolver);
         this.limits = limits;
     }
 
     /**
-     * Begins a call. What is sent before the connection is there waits for it.
+     * Starts a call. Messages sent before the connection is established are queued.
      *
-     * @param loop owns the call; this method is called on it
+     * @param eventLoop the event loop of the call, on which this method must be called
      */
     public ClientStream open(
-            EventLoop loop, Target target, Map<String, String> headers, ClientStream.Listener listener) {
-        ClientConnection connection = ClientConnection.create(limits, request(target, headers), listener);
-        Future<Channel> connecting = Connector.connect(
-                loops, loop, lookups, new Connector.Destination(target.address(), target.attempt(), target.fallback()));
-        connection.uses(connecting);
-        connecting.addListener(connected -> {
+            EventLoop eventLoop, Target target, Map<String, String> headers, ClientStream.Listener listener) {
+        Http2ClientHandler connection = Http2ClientHandler.create(limits, requestHeaders(target, headers), listener);
+        Future<Channel> connectFuture = Connector.connect(
+                loops,
+                eventLoop,
+                resolver,
+                new Connector.Destination(target.address(), target.attempt(), target.fallback()));
+        connection.setConnectFuture(connectFuture);
+        connectFuture.addListener(connected -> {
             if (connected.isSuccess()) {
-                prepare(connecting.getNow(), target, connection);
+                initChannel(connectFuture.getNow(), target, connection);
             } else {
-                connection.broke(connected.cause());
+                connection.onFailure(connected.cause());
             }
         });
-        loop.schedule(connection::openingIsOver, limits.openTimeout().toNanos(), TimeUnit.NANOSECONDS);
+        eventLoop.schedule(connection::onOpenTimeout, limits.openTimeout().toNanos(), TimeUnit.NANOSECONDS);
         return connection;
     }
 
-    private static Http2Headers request(Target target, Map<String, String> headers) {
-        Http2Headers request = new DefaultHttp2Headers()
+    private static Http2Headers requestHeaders(Target target, Map<String, String> headers) {
+        Http2Headers requestHeaders = new DefaultHttp2Headers()
                 .method(GrpcHeaders.POST)
                 .scheme(target.tls() == null ? "http" : "https")
                 .authority(target.host() + ":" + target.port())
                 .path("/" + target.fullMethod())
                 .set(GrpcHeaders.CONTENT_TYPE, GrpcHeaders.GRPC)
                 .set("te", "trailers");
-        headers.forEach(request::set);
-        return request;
+        headers.forEach(requestHeaders::set);
+        return requestHeaders;
     }
 
-    private static void prepare(Channel channel, Target target, ClientConnection connection) {
-        channel.config().setWriteBufferWaterMark(WRITES);
+    private static void initChannel(Channel channel, Target target, Http2ClientHandler connection) {
+        channel.config().setWriteBufferWaterMark(WRITE_WATER_MARK);
         SslContext tls = target.tls();
         if (tls == null) {
             channel.pipeline().addLast(connection);
             return;
         }
         SslHandler handler = tls.newHandler(channel.alloc(), target.host(), target.port());
-        handler.setHandshakeTimeoutMillis(0); // there is a limit for all of the opening
-        // Adding the TLS handler starts the handshake, so the handler for its outcome has to be there first.
-        channel.pipeline().addLast(new Agreement(connection)).addFirst(Peers.TLS, handler);
+        handler.setHandshakeTimeoutMillis(0); // covered by the open timeout
+        // Adding the TLS handler starts the handshake, so the ALPN handler must be added first.
+        channel.pipeline().addLast(new AlpnHandler(connection)).addFirst(handler);
     }
 
-    /** Waits until both ends have agreed on HTTP/2. */
-    private static final class Agreement extends ApplicationProtocolNegotiationHandler {
-        private final ClientConnection connection;
+    /** Installs the HTTP/2 handler once ALPN has selected {@code h2}. */
+    private static final class AlpnHandler extends ApplicationProtocolNegotiationHandler {
+        private final Http2ClientHandler connection;
 
-        Agreement(ClientConnection connection) {
+        AlpnHandler(Http2ClientHandler connection) {
             super(ApplicationProtocolNames.HTTP_1_1);
             this.connection = connection;
         }
@@ -148,18 +150,18 @@ public final class StreamClient {
             if (protocol.equals(ApplicationProtocolNames.HTTP_2)) {
                 ctx.pipeline().addLast(connection);
             } else {
-                connection.end(Status.UNAVAILABLE.withDescription("the server speaks no HTTP/2"));
+                connection.closeWith(Status.UNAVAILABLE.withDescription("the server does not support HTTP/2"));
             }
         }
 
         @Override
         protected void handshakeFailure(ChannelHandlerContext ctx, Throwable cause) {
-            connection.broke(cause);
+            connection.onFailure(cause);
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-            connection.broke(cause);
+            connection.onFailure(cause);
         }
     }
 }

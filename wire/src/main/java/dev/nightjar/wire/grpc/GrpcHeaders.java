@@ -13,7 +13,7 @@ import io.netty.handler.codec.http2.ReadOnlyHttp2Headers;
 import io.netty.util.AsciiString;
 import java.nio.charset.StandardCharsets;
 
-/** Names, constant header blocks, and the blocks that begin and end an answer. Stateless. */
+/** Encodes and decodes gRPC's HTTP/2 headers: content type, timeout, status and custom metadata. */
 public final class GrpcHeaders {
 
     public static final AsciiString CONTENT_TYPE = AsciiString.cached("content-type");
@@ -30,24 +30,20 @@ public final class GrpcHeaders {
 
     private static final AsciiString OK_200 = AsciiString.cached("200");
 
-    /** Begins an ordinary answer. */
-    public static final Http2Headers BEGIN = ReadOnlyHttp2Headers.serverHeaders(false, OK_200, CONTENT_TYPE, GRPC);
+    public static final Http2Headers RESPONSE_HEADERS =
+            ReadOnlyHttp2Headers.serverHeaders(false, OK_200, CONTENT_TYPE, GRPC);
 
-    /** Begins an answer with compressed messages. */
-    public static final Http2Headers BEGIN_GZIP =
+    public static final Http2Headers GZIP_RESPONSE_HEADERS =
             ReadOnlyHttp2Headers.serverHeaders(false, OK_200, CONTENT_TYPE, GRPC, ENCODING, GZIP);
 
-    /** Ends a successful answer. */
-    static final Http2Headers END_OK = ReadOnlyHttp2Headers.trailers(false, STATUS, AsciiString.cached("0"));
+    static final Http2Headers OK_TRAILERS = ReadOnlyHttp2Headers.trailers(false, STATUS, AsciiString.cached("0"));
 
     private static final AsciiString[] CODES = codes();
     private static final char[] HEX = "0123456789ABCDEF".toCharArray();
 
     private GrpcHeaders() {}
 
-    /**
-     * Whether a content-type names gRPC, with or without a suffix for the message format; gRPC-Web is another thing.
-     */
+    /** Returns whether a content type is gRPC, with or without a message format suffix. gRPC-Web does not match. */
     public static boolean isGrpc(CharSequence contentType) {
         int length = GRPC.length();
         if (contentType.length() < length || !AsciiString.regionMatches(contentType, true, 0, GRPC, 0, length)) {
@@ -60,36 +56,36 @@ public final class GrpcHeaders {
         return next == '+' || next == ';';
     }
 
-    /** The block that begins an answer with metadata. */
-    public static Http2Headers begin(boolean gzip, Metadata metadata) {
+    /** Returns the response headers with custom metadata. */
+    public static Http2Headers responseHeaders(boolean gzip, Metadata metadata) {
         if (metadata.keys().isEmpty()) {
-            return gzip ? BEGIN_GZIP : BEGIN;
+            return gzip ? GZIP_RESPONSE_HEADERS : RESPONSE_HEADERS;
         }
         Http2Headers headers = new DefaultHttp2Headers(false).status(OK_200).set(CONTENT_TYPE, GRPC);
         if (gzip) {
             headers.set(ENCODING, GZIP);
         }
-        MetadataCodec.write(metadata, headers);
+        MetadataCodec.writeMetadata(metadata, headers);
         return headers;
     }
 
-    /** The block that ends an answer. */
-    public static Http2Headers end(Status status, Metadata trailers) {
+    /** Returns the trailers that end a response. */
+    public static Http2Headers trailers(Status status, Metadata trailers) {
         if (status.isOk() && status.getDescription() == null && trailers.keys().isEmpty()) {
-            return END_OK;
+            return OK_TRAILERS;
         }
-        return fill(new DefaultHttp2Headers(false), status, trailers);
+        return addStatus(new DefaultHttp2Headers(false), status, trailers);
     }
 
-    /** The single block of an answer that consists of its end. */
-    public static Http2Headers endOnly(int httpStatus, Status status, Metadata trailers) {
+    /** Returns the single header block of a Trailers-Only response. */
+    public static Http2Headers trailersOnly(int httpStatus, Status status, Metadata trailers) {
         Http2Headers headers = new DefaultHttp2Headers(false)
                 .status(AsciiString.of(Integer.toString(httpStatus)))
                 .set(CONTENT_TYPE, GRPC);
-        return fill(headers, status, trailers);
+        return addStatus(headers, status, trailers);
     }
 
-    private static Http2Headers fill(Http2Headers headers, Status status, Metadata trailers) {
+    private static Http2Headers addStatus(Http2Headers headers, Status status, Metadata trailers) {
         headers.set(STATUS, CODES[status.getCode().value()]);
         String description = status.getDescription();
         if (description != null) {
@@ -98,11 +94,11 @@ public final class GrpcHeaders {
         if (status.getCode() == Status.Code.UNIMPLEMENTED) {
             headers.set(ACCEPT_ENCODING, SUPPORTED_ENCODINGS);
         }
-        MetadataCodec.write(trailers, headers);
+        MetadataCodec.writeMetadata(trailers, headers);
         return headers;
     }
 
-    /** Everything but printable ASCII without the percent sign becomes {@code %XX} of its UTF-8 bytes. */
+    /** Percent-encodes the UTF-8 bytes of a status message, except for printable ASCII other than {@code %}. */
     public static CharSequence percentEncode(String text) {
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
         var out = new StringBuilder(bytes.length + 16);
@@ -125,12 +121,12 @@ public final class GrpcHeaders {
     }
 
     public static final long MALFORMED_TIMEOUT = -1;
-    private static final int MAX_DIGITS = 8;
+    private static final int MAX_TIMEOUT_DIGITS = 8;
 
     /** Nanoseconds, at most {@link Long#MAX_VALUE}, or {@link #MALFORMED_TIMEOUT}. */
     public static long parseTimeoutNanos(CharSequence text) {
         int digits = text.length() - 1;
-        if (digits < 1 || digits > MAX_DIGITS) {
+        if (digits < 1 || digits > MAX_TIMEOUT_DIGITS) {
             return MALFORMED_TIMEOUT;
         }
         long value = 0;

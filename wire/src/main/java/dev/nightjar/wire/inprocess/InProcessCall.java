@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The handler's end of an in-process call. Owned by the event loop of its connection. */
+/** The server side of an in-process call. Not thread-safe; confined to the event loop of its connection. */
 final class InProcessCall implements RawCall {
     private static final Logger LOG = LoggerFactory.getLogger(InProcessCall.class);
     private static final Status FAILED = Status.INTERNAL.withDescription("the server failed on this call");
@@ -39,7 +39,7 @@ final class InProcessCall implements RawCall {
     private boolean open;
     private boolean reading = true;
 
-    /** Null once it has been delivered. */
+    /** Null after delivery. */
     private byte @Nullable [] request;
 
     /** The response that is being assembled from parts. */
@@ -49,11 +49,12 @@ final class InProcessCall implements RawCall {
         this.connection = connection;
         this.method = method;
         this.request = request;
-        responses = new InProcessResponses(() -> later(this::onCapacity), () -> later(() -> fail(Status.CANCELLED)));
+        responses =
+                new InProcessResponses(() -> runLater(this::onCapacity), () -> runLater(() -> fail(Status.CANCELLED)));
         reservation = connection.reserve(() -> fail(RequestBudget.TOO_MANY_BYTES));
     }
 
-    /** Any thread. */
+    /** Returns the client side of the call. Thread-safe. */
     InProcessResponses responses() {
         return responses;
     }
@@ -66,8 +67,8 @@ final class InProcessCall implements RawCall {
         }
         open = true;
         connection.observer().callStarted(method);
-        guard(() -> listener = handler.start(this, headers));
-        guard(this::deliver);
+        runGuarded(() -> listener = handler.start(this, headers));
+        runGuarded(this::deliver);
     }
 
     private void deliver() {
@@ -93,12 +94,12 @@ final class InProcessCall implements RawCall {
         }
     }
 
-    /** Any thread. The loop rejects tasks only after the connection has failed all its calls. */
-    private void later(Runnable task) {
-        var _ = connection.execute(() -> guard(task));
+    /** Thread-safe. The event loop rejects tasks only after the connection has failed all its calls. */
+    private void runLater(Runnable task) {
+        var _ = connection.execute(() -> runGuarded(task));
     }
 
-    private void guard(Runnable task) {
+    private void runGuarded(Runnable task) {
         try {
             task.run();
         } catch (RuntimeException | Error e) {
@@ -107,12 +108,12 @@ final class InProcessCall implements RawCall {
         }
     }
 
-    /** Ends the call with a status that the handler has not chosen. */
+    /** Fails the call on behalf of the transport and notifies the handler. */
     void fail(Status status) {
         if (open) {
             reservation.releaseWhenProcessed();
             end(status);
-            later(() -> listener.onCancel(status)); // the handler may be on the stack
+            runLater(() -> listener.onCancel(status)); // the handler may be on the stack
         }
     }
 
@@ -139,11 +140,11 @@ final class InProcessCall implements RawCall {
     }
 
     @Override
-    public void sendPart(ByteBuf part, boolean first) {
+    public void sendPart(ByteBuf part, boolean factory) {
         append(part);
     }
 
-    /** Takes over a buffer with any number of whole messages, or with a part of one. */
+    /** Consumes and releases a buffer that holds complete messages or a part of one. */
     private void append(ByteBuf bytes) {
         try {
             while (open && bytes.isReadable()) {
@@ -175,7 +176,7 @@ final class InProcessCall implements RawCall {
         return Unpooled.wrappedBuffer(new byte[(int) length]).clear();
     }
 
-    /** A message that has begun is always completed, because the caller can take it only as a whole. */
+    /** Stays true until a partial message is complete, because the caller can only consume whole messages. */
     @Override
     public boolean isWritable() {
         return open && (partial != null || responses.hasCapacity());
@@ -185,7 +186,7 @@ final class InProcessCall implements RawCall {
     public void read(boolean enabled) {
         reading = enabled;
         if (enabled && request != null) {
-            later(this::deliver);
+            runLater(this::deliver);
         }
     }
 
@@ -194,11 +195,11 @@ final class InProcessCall implements RawCall {
         return open && reservation.tryRetain(bytes);
     }
 
-    /** Nothing is shared between calls, and the caller is already waiting for this response. */
+    /** Runs the task immediately: calls share no outbound queue, and the caller is waiting for this response. */
     @Override
-    public void whenRoom(long expectedBytes, Runnable make) {
+    public void whenRoom(long expectedBytes, Runnable task) {
         if (open) {
-            guard(make);
+            runGuarded(task);
         }
     }
 
@@ -229,7 +230,7 @@ final class InProcessCall implements RawCall {
 
     @Override
     public EventLoop loop() {
-        return connection.loop();
+        return connection.eventLoop();
     }
 
     @Override
@@ -246,7 +247,7 @@ final class InProcessCall implements RawCall {
     public void markAuthenticated() {}
 
     @Override
-    public <T> T ofConnection(AttributeKey<T> key, Supplier<T> first) {
-        return connection.attribute(key, first);
+    public <T> T ofConnection(AttributeKey<T> key, Supplier<T> factory) {
+        return connection.attribute(key, factory);
     }
 }

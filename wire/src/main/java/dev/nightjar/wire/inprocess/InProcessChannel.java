@@ -18,8 +18,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Calls {@link RawHandler}s from the same JVM, without a socket. Calls are counted, limited and run on the event loops
- * like those of a port. Thread-safe.
+ * Calls {@link RawHandler}s in the same JVM, without a socket. Calls are metered, limited and run on the event loops
+ * like network calls. Thread-safe.
  */
 public final class InProcessChannel {
     private final Map<String, RawHandler> handlers;
@@ -68,10 +68,10 @@ public final class InProcessChannel {
         return call.responses();
     }
 
-    /** Fails all calls, present and future, with UNAVAILABLE. Waits for the event loops, so never call it on one. */
+    /** Fails all current and future calls with UNAVAILABLE. Blocks, so it must not be called on an event loop. */
     public void close() {
         for (InProcessConnection connection : connections) {
-            EventLoop loop = connection.loop();
+            EventLoop loop = connection.eventLoop();
             CompletableFuture.runAsync(connection::close, loop).join();
         }
     }

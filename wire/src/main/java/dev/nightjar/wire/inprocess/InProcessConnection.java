@@ -19,33 +19,36 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** What the in-process calls on one event loop share, as the calls of a network connection do. Owned by that loop. */
+/**
+ * The state that all in-process calls on one event loop share, like the calls on a network connection. Not thread-safe;
+ * confined to that event loop.
+ */
 final class InProcessConnection {
     static final SocketAddress ADDRESS = new LocalAddress("in-process");
     static final Status CLOSED = Status.UNAVAILABLE.withDescription("etcdserver: server stopped");
 
-    private final EventLoop loop;
+    private final EventLoop eventLoop;
     private final WireObserver observer;
     private final RequestBudget.Account account;
     private final DefaultAttributeMap attributes = new DefaultAttributeMap();
     private final Set<InProcessCall> calls = new HashSet<>();
     private boolean closed;
 
-    InProcessConnection(EventLoop loop, WireObserver observer, RequestBudget budget) {
-        this.loop = loop;
+    InProcessConnection(EventLoop eventLoop, WireObserver observer, RequestBudget budget) {
+        this.eventLoop = eventLoop;
         this.observer = observer;
-        this.account = budget.open(loop, ADDRESS, () -> failAll(RequestBudget.TOO_MANY_CALLS));
-        account.markAuthenticated(); // the host is not an attacker; this grants no permission
+        this.account = budget.open(eventLoop, ADDRESS, () -> failAll(RequestBudget.TOO_MANY_CALLS));
+        account.markAuthenticated(); // the host application is trusted; this grants no permission
     }
 
-    EventLoop loop() {
-        return loop;
+    EventLoop eventLoop() {
+        return eventLoop;
     }
 
-    /** Runs a task on the loop; false if the loop has ended. Any thread. */
+    /** Runs a task on the event loop. Returns false if it has shut down. Thread-safe. */
     boolean execute(Runnable task) {
         try {
-            loop.execute(task);
+            eventLoop.execute(task);
             return true;
         } catch (RejectedExecutionException e) {
             return false;
@@ -60,9 +63,9 @@ final class InProcessConnection {
         return account.reserve(onEvicted);
     }
 
-    <T> T attribute(AttributeKey<T> key, Supplier<T> first) {
+    <T> T attribute(AttributeKey<T> key, Supplier<T> factory) {
         if (!attributes.hasAttr(key)) {
-            attributes.attr(key).set(first.get());
+            attributes.attr(key).set(factory.get());
         }
         return attributes.attr(key).get();
     }

@@ -11,8 +11,8 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The caller's end of an in-process call: a bounded queue of response messages, followed by a status. The handler sees
- * backpressure while the queue is full or paused. Thread-safe.
+ * The client side of an in-process call: a bounded queue of response messages, followed by a status. The call is
+ * unwritable while the queue is full or paused. Thread-safe.
  */
 public final class InProcessResponses {
     /** The handler may exceed this by what it writes after one check of writability. */
@@ -24,22 +24,22 @@ public final class InProcessResponses {
     private final ArrayDeque<byte[]> messages = new ArrayDeque<>(2);
     private long queuedBytes;
     private boolean paused;
-    private boolean producerWaits;
+    private boolean producerBlocked;
     private @Nullable Status status;
     private volatile Runnable onChange = () -> {};
 
-    /** Both callbacks may be run by any thread. */
+    /** Both callbacks may run on any thread. */
     InProcessResponses(Runnable onCapacity, Runnable onCancel) {
         this.onCapacity = onCapacity;
         this.onCancel = onCancel;
     }
 
-    /** Sets what runs after a message or the status has arrived. It runs on an event loop, so it must not block. */
+    /** Sets the listener for new messages and the status. It runs on an event loop and must not block. */
     public void onChange(Runnable listener) {
         onChange = listener;
     }
 
-    /** Removes the next message; null if none is queued. */
+    /** Removes and returns the next message, or returns null if none is queued. */
     public byte @Nullable [] poll() {
         byte[] message;
         synchronized (this) {
@@ -50,7 +50,7 @@ public final class InProcessResponses {
         return message;
     }
 
-    /** Waits for the next message and removes it; null if the call has ended without one. */
+    /** Waits for the next message and removes it. Returns null if the call ends without one. */
     public byte @Nullable [] take(long timeoutNanos) throws InterruptedException, TimeoutException {
         long deadline = System.nanoTime() + timeoutNanos;
         synchronized (this) {
@@ -70,7 +70,7 @@ public final class InProcessResponses {
         return status;
     }
 
-    /** Asks the handler to send nothing more (true), or to go on (false). */
+    /** Makes the call unwritable (true) or lifts that restriction (false). */
     public void pause(boolean pause) {
         synchronized (this) {
             paused = pause;
@@ -94,10 +94,10 @@ public final class InProcessResponses {
 
     private void wakeProducer() {
         synchronized (this) {
-            if (!producerWaits || isFull()) {
+            if (!producerBlocked || isFull()) {
                 return;
             }
-            producerWaits = false;
+            producerBlocked = false;
         }
         onCapacity.run();
     }
@@ -106,9 +106,9 @@ public final class InProcessResponses {
         return paused || queuedBytes >= MAX_QUEUED_BYTES;
     }
 
-    /** After this has returned false, {@code onCapacity} runs when that changes. */
+    /** If this returns false, {@code onCapacity} runs once capacity is available again. */
     synchronized boolean hasCapacity() {
-        producerWaits |= isFull();
+        producerBlocked |= isFull();
         return !isFull();
     }
 

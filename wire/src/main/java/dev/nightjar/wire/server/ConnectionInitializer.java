@@ -4,7 +4,7 @@
  */
 package dev.nightjar.wire.server;
 
-import dev.nightjar.wire.Newcomers;
+import dev.nightjar.wire.PendingHandshakes;
 import dev.nightjar.wire.PortConfig;
 import dev.nightjar.wire.server.WireServer.Encryption;
 import io.netty.channel.Channel;
@@ -27,14 +27,14 @@ final class ConnectionInitializer extends ChannelInitializer<Channel> {
     }
 
     @Override
-    @SuppressWarnings("FutureReturnValueIgnored") // a close cannot fail
+    @SuppressWarnings("FutureReturnValueIgnored") // close cannot fail
     protected void initChannel(Channel channel) {
         if (!connections.admit(channel) || !config.account(channel).chargeConnection(CHANNEL_BYTES)) {
             channel.close();
             return;
         }
-        Newcomers newcomers = connections.newcomers(channel.eventLoop());
-        newcomers.arrived(channel);
+        PendingHandshakes newcomers = connections.newcomers(channel.eventLoop());
+        newcomers.add(channel);
         channel.pipeline().addLast(new ProtocolSniffer(config, encryption, newcomers));
     }
 }

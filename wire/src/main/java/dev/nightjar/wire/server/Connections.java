@@ -5,7 +5,7 @@
 package dev.nightjar.wire.server;
 
 import dev.nightjar.wire.Drain;
-import dev.nightjar.wire.Newcomers;
+import dev.nightjar.wire.PendingHandshakes;
 import dev.nightjar.wire.PortConfig;
 import dev.nightjar.wire.WireObserver;
 import io.netty.channel.Channel;
@@ -26,21 +26,22 @@ final class Connections {
     private final ChannelGroup open = new DefaultChannelGroup(ImmediateEventExecutor.INSTANCE, true);
     private final AtomicInteger count = new AtomicInteger();
     private final WireObserver observer;
-    private final Map<EventLoop, Newcomers> newcomers = new HashMap<>();
+    private final Map<EventLoop, PendingHandshakes> newcomers = new HashMap<>();
     private final int max;
     private volatile boolean draining;
 
     Connections(PortConfig config, List<EventLoop> loops) {
         observer = config.observer();
         max = config.limits().maxConnections();
-        Newcomers.Limits limits = config.tuning().newcomers();
+        PendingHandshakes.Limits limits = config.tuning().newcomers();
         for (EventLoop loop : loops) {
-            newcomers.put(loop, new Newcomers(loop, limits.ofLoop(loops.size(), max), limits.patience()));
+            newcomers.put(
+                    loop, new PendingHandshakes(loop, limits.maxPerEventLoop(loops.size(), max), limits.timeout()));
         }
     }
 
     /** Those of a loop that have not spoken yet. */
-    Newcomers newcomers(EventLoop loop) {
+    PendingHandshakes newcomers(EventLoop loop) {
         return Objects.requireNonNull(newcomers.get(loop));
     }
 

@@ -6,7 +6,7 @@ package dev.nightjar.wire.server;
 
 import dev.nightjar.wire.Drain;
 import dev.nightjar.wire.Http1Connection;
-import dev.nightjar.wire.Newcomers;
+import dev.nightjar.wire.PendingHandshakes;
 import dev.nightjar.wire.PortConfig;
 import dev.nightjar.wire.ServerConnectionBuilder;
 import dev.nightjar.wire.server.WireServer.Encryption;
@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * Tells by a connection's first bytes what it speaks: TLS begins with a byte that no request begins with, and no
  * HTTP/1.1 method begins like HTTP/2's preface. Owned by the connection's loop.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class ProtocolSniffer extends ByteToMessageDecoder {
 
     private static final Logger LOG = LoggerFactory.getLogger(ProtocolSniffer.class);
@@ -34,9 +34,9 @@ final class ProtocolSniffer extends ByteToMessageDecoder {
 
     private final PortConfig config;
     private final Encryption encryption;
-    private final Newcomers newcomers;
+    private final PendingHandshakes newcomers;
 
-    ProtocolSniffer(PortConfig config, Encryption encryption, Newcomers newcomers) {
+    ProtocolSniffer(PortConfig config, Encryption encryption, PendingHandshakes newcomers) {
         this.config = config;
         this.encryption = encryption;
         this.newcomers = newcomers;
@@ -59,7 +59,7 @@ final class ProtocolSniffer extends ByteToMessageDecoder {
         if (in.readableBytes() < PREFACE_START_BYTES) {
             return;
         }
-        newcomers.settled(ctx.channel());
+        newcomers.remove(ctx.channel());
         if (in.getUnsignedMedium(in.readerIndex()) == PREFACE_START) {
             ctx.pipeline().addLast(ServerConnectionBuilder.build(config));
         } else {

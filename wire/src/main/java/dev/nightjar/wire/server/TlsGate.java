@@ -6,8 +6,8 @@ package dev.nightjar.wire.server;
 
 import dev.nightjar.wire.Drain;
 import dev.nightjar.wire.Http1Connection;
-import dev.nightjar.wire.Newcomers;
 import dev.nightjar.wire.Peers;
+import dev.nightjar.wire.PendingHandshakes;
 import dev.nightjar.wire.PortConfig;
 import dev.nightjar.wire.ServerConnectionBuilder;
 import dev.nightjar.wire.WireTls;
@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>TLS itself, which takes some memory, begins when the client's first message, the ClientHello, is there as a whole.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class TlsGate extends ApplicationProtocolNegotiationHandler {
 
     private static final Logger LOG = LoggerFactory.getLogger(TlsGate.class);
@@ -44,11 +44,11 @@ final class TlsGate extends ApplicationProtocolNegotiationHandler {
 
     private final PortConfig config;
     private final WireTls tls;
-    private final Newcomers newcomers;
+    private final PendingHandshakes newcomers;
     private String serverName = "";
     private boolean handshakeFailed;
 
-    private TlsGate(PortConfig config, WireTls tls, Newcomers newcomers) {
+    private TlsGate(PortConfig config, WireTls tls, PendingHandshakes newcomers) {
         super(ApplicationProtocolNames.HTTP_1_1);
         this.config = config;
         this.tls = tls;
@@ -56,7 +56,7 @@ final class TlsGate extends ApplicationProtocolNegotiationHandler {
     }
 
     /** Begins a handshake. The connection stays a newcomer until it is done. */
-    static void addTo(Channel channel, PortConfig config, WireTls tls, Newcomers newcomers) {
+    static void addTo(Channel channel, PortConfig config, WireTls tls, PendingHandshakes newcomers) {
         if (!config.account(channel).chargeConnection(TLS_BYTES)) {
             channel.close();
             return;
@@ -88,7 +88,7 @@ final class TlsGate extends ApplicationProtocolNegotiationHandler {
 
     @Override
     protected void configurePipeline(ChannelHandlerContext ctx, String protocol) {
-        newcomers.settled(ctx.channel());
+        newcomers.remove(ctx.channel());
         if (protocol.equals(ApplicationProtocolNames.HTTP_2)) {
             ctx.pipeline().addLast(ServerConnectionBuilder.build(config));
         } else {

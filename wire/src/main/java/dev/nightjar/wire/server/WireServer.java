@@ -7,14 +7,14 @@ package dev.nightjar.wire.server;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.LazyHandler;
-import dev.nightjar.wire.MessageAssembler;
+import dev.nightjar.wire.MessageDeframer;
 import dev.nightjar.wire.MethodTable;
 import dev.nightjar.wire.PortConfig;
 import dev.nightjar.wire.PortTuning;
+import dev.nightjar.wire.QuotaByteDistributor;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.RequestBudget;
 import dev.nightjar.wire.ServiceHandler;
-import dev.nightjar.wire.TurnDistributor;
 import dev.nightjar.wire.UnreadBytes;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.WireObserver;
@@ -59,29 +59,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A port, or several that serve the same: gRPC, HTTP/2 and HTTP/1.1 side by side, in plaintext or behind TLS. Started
- * and stopped by any thread that is not one of its loops.
+ * A server for gRPC, HTTP/2, HTTP/1.1 and WebSocket on one or more addresses, in plaintext or over TLS. Thread-safe,
+ * but starting and stopping block and must not be done on an event loop.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 public final class WireServer {
 
     private static final Logger LOG = LoggerFactory.getLogger(WireServer.class);
 
-    /** Connections that the kernel may have accepted and we have not; enough for a burst of reconnects. */
-    private static final int BACKLOG = 4096;
+    /** Large enough for a burst of reconnects. */
+    private static final int ACCEPT_BACKLOG = 4096;
 
-    /** A silent client's machine is probed this often, so that one that lost its network is found within minutes. */
-    private static final int PROBE_SECONDS = 15;
+    /** The TCP keepalive interval; detects an unreachable client within minutes. */
+    private static final int TCP_KEEPALIVE_SECONDS = 15;
 
-    /**
-     * A turn's bytes fit, so that they leave in one system call; what has not left is refilled when a part of them is
-     * left.
-     */
-    private static final WriteBufferWaterMark WRITES =
-            new WriteBufferWaterMark(TurnDistributor.CONNECTION_TURN_BYTES / 8, TurnDistributor.CONNECTION_TURN_BYTES);
+    /** The high mark fits one write round of an HTTP/2 connection, so that it needs only one system call. */
+    private static final WriteBufferWaterMark WRITE_WATER_MARK = new WriteBufferWaterMark(
+            QuotaByteDistributor.CONNECTION_QUOTA_BYTES / 8, QuotaByteDistributor.CONNECTION_QUOTA_BYTES);
 
-    /** Room for several requests with what else clients send, so that few reads find their buffer too small. */
-    private static final RecvByteBufAllocator READS = new AdaptiveRecvByteBufAllocator(1024, 2048, 64 * 1024);
+    /** The minimum fits several small requests with their control frames, so that few reads are cut short. */
+    private static final RecvByteBufAllocator READ_ALLOCATOR = new AdaptiveRecvByteBufAllocator(1024, 2048, 64 * 1024);
 
     private final List<Channel> listeners = new ArrayList<>();
     private final List<SocketAddress> addresses = new ArrayList<>();
@@ -98,17 +95,17 @@ public final class WireServer {
         connections = new Connections(config, loops.all());
     }
 
-    /** Begins the description of a server that runs on {@code loops}. */
+    /** Returns a builder for a server that runs on {@code loops}. */
     public static Builder builder(EventLoops loops) {
         return new Builder(loops);
     }
 
-    /** What is listened on, with the real port where zero was asked for; in the order asked for. */
+    /** Returns the bound addresses in the order they were added, with ephemeral ports resolved. */
     public List<SocketAddress> addresses() {
         return List.copyOf(addresses);
     }
 
-    /** Takes no new connections; those that are open go on. Does nothing the second time. */
+    /** Stops accepting connections; open connections are unaffected. Idempotent. */
     public void stopListening() {
         if (!listening.compareAndSet(true, false)) {
             return;
@@ -124,10 +121,10 @@ public final class WireServer {
     }
 
     /**
-     * Stops listening, asks every client to go and lets its calls end; whatever is left at the deadline is cut off.
+     * Stops accepting connections and drains the open ones.
      *
-     * @param grace how long calls may go on
-     * @return done when the last connection is closed
+     * @param grace how long calls may continue before their connections are closed
+     * @return a future that completes when the last connection is closed
      */
     public CompletableFuture<Void> shutdown(Duration grace) {
         stopListening();
@@ -137,9 +134,9 @@ public final class WireServer {
     }
 
     /**
-     * Tries whether a server could listen on an address now; says nothing of unix sockets and names without an address.
+     * Checks that a TCP address can currently be bound. Unix domain sockets and unresolved addresses are not checked.
      *
-     * @throws ListenException if not
+     * @throws ListenException if the address cannot be bound
      */
     public static void requireFree(SocketAddress address) throws ListenException {
         if (address instanceof InetSocketAddress inet && !inet.isUnresolved()) {
@@ -162,20 +159,20 @@ public final class WireServer {
         var bootstrap = new ServerBootstrap()
                 .group(loops.group(), loops.group())
                 .channel(loops.serverChannel(address))
-                .option(ChannelOption.SO_BACKLOG, BACKLOG)
-                .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, WRITES)
-                .childOption(ChannelOption.RECVBUF_ALLOCATOR, READS)
+                .option(ChannelOption.SO_BACKLOG, ACCEPT_BACKLOG)
+                .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, WRITE_WATER_MARK)
+                .childOption(ChannelOption.RECVBUF_ALLOCATOR, READ_ALLOCATOR)
                 .childHandler(new ConnectionInitializer(config, encryption, connections));
         if (inet) {
             bootstrap.childOption(ChannelOption.TCP_NODELAY, true).childOption(ChannelOption.SO_KEEPALIVE, true);
             if (reusePort) {
-                bootstrap.option(loops.reusePort(), true);
+                bootstrap.option(loops.reusePortOption(), true);
             }
         }
         if (inet && loops.isEpoll()) {
             bootstrap
-                    .childOption(EpollChannelOption.TCP_KEEPIDLE, PROBE_SECONDS)
-                    .childOption(EpollChannelOption.TCP_KEEPINTVL, PROBE_SECONDS);
+                    .childOption(EpollChannelOption.TCP_KEEPIDLE, TCP_KEEPALIVE_SECONDS)
+                    .childOption(EpollChannelOption.TCP_KEEPINTVL, TCP_KEEPALIVE_SECONDS);
         }
         ChannelFuture bound = bootstrap.bind(loops.nativeAddress(address)).awaitUninterruptibly();
         if (!bound.isSuccess()) {
@@ -185,7 +182,7 @@ public final class WireServer {
         addresses.add(inet ? bound.channel().localAddress() : address);
     }
 
-    /** A unix socket's file outlives its process; without this the next one could not listen there. */
+    /** Removes the file of a Unix domain socket, which outlives its process and would make the next bind fail. */
     private static void removeSocketFile(DomainSocketAddress address) {
         Path file = Path.of(address.path());
         try {
@@ -195,11 +192,11 @@ public final class WireServer {
                 Files.deleteIfExists(file);
             }
         } catch (IOException e) {
-            LOG.warn("socket file {} could not be removed", file, e);
+            LOG.warn("failed to remove socket file {}", file, e);
         }
     }
 
-    /** Describes a server. Used by one thread. */
+    /** Builds and starts a server. Not thread-safe. */
     public static final class Builder {
 
         private static final HttpHandler NOT_FOUND = exchange -> exchange.respond(
@@ -220,37 +217,41 @@ public final class WireServer {
             this.loops = loops;
         }
 
-        /** Adds an address to listen on in plaintext. */
+        /** Adds a plaintext listen address. */
         public Builder listen(SocketAddress address) {
             return listen(address, Encryption.NONE);
         }
 
         /**
-         * Adds an address to listen on, or changes what is spoken there: an {@link InetSocketAddress}, whose port may
-         * be zero for any, or a {@link DomainSocketAddress}, whose left-over file is replaced.
+         * Adds a listen address, or changes its encryption.
+         *
+         * @param address an {@link InetSocketAddress}, where port 0 selects an ephemeral port, or a
+         *     {@link DomainSocketAddress}, where a stale socket file is replaced
          */
         public Builder listen(SocketAddress address, Encryption encryption) {
             if (!(address instanceof InetSocketAddress) && !(address instanceof DomainSocketAddress)) {
-                throw new IllegalArgumentException("not an address to listen on: " + address);
+                throw new IllegalArgumentException("unsupported listen address: " + address);
             }
             listen.put(address, encryption);
             return this;
         }
 
         /**
-         * Serves a method at the level of bytes, on the loops.
+         * Registers the handler of a gRPC method.
          *
          * @param fullMethod {@code package.Service/Name}
+         * @throws IllegalArgumentException if the method is already registered
          */
         public Builder raw(String fullMethod, RawHandler handler) {
             if (methods.putIfAbsent(fullMethod, handler) != null) {
-                throw new IllegalArgumentException("served twice: " + fullMethod);
+                throw new IllegalArgumentException("method already registered: " + fullMethod);
             }
             return this;
         }
 
         /**
-         * Serves a generated service on the loops, which it must not block. Methods with a raw handler are left out.
+         * Registers the methods of a grpc-java service, except those already registered. The service runs on the event
+         * loops and must not block.
          */
         public Builder service(ServerServiceDefinition service) {
             return add(service, null);
@@ -262,7 +263,7 @@ public final class WireServer {
         }
 
         /**
-         * Serves a method of a generated service that few call, on the loops: it is made when somebody does.
+         * Registers a method of a grpc-java service that is created on its first call, to keep startup fast.
          *
          * @param fullMethod {@code package.Service/Name}
          */
@@ -278,37 +279,37 @@ public final class WireServer {
             return this;
         }
 
-        /** Serves what is not gRPC; without it every path is not found. */
+        /** Sets the handler for requests that are not gRPC. The default responds with 404. */
         public Builder http(HttpHandler handler) {
             http = handler;
             return this;
         }
 
-        /** Sets the limits; {@link WireLimits#defaults()} without it. */
+        /** Sets the limits. The default is {@link WireLimits#defaults()}. */
         public Builder limits(WireLimits chosen) {
             limits = chosen;
             return this;
         }
 
-        /** Shares a memory budget with other servers; without it the server has one of its own. */
+        /** Sets a request budget shared with other servers. By default the server has its own. */
         public Builder budget(RequestBudget shared) {
             budget = shared;
             return this;
         }
 
-        /** Counts what passes. */
+        /** Sets the observer for metrics. */
         public Builder observer(WireObserver chosen) {
             observer = chosen;
             return this;
         }
 
-        /** Sets the TLS for the addresses where it is spoken; there must be one if there are such. */
+        /** Sets the TLS configuration, which is required unless all addresses are plaintext. */
         public Builder tls(WireTls chosen) {
             tls = chosen;
             return this;
         }
 
-        /** Whether others that say so, too, may listen on the same port; the system shares the connections out. */
+        /** Sets {@code SO_REUSEPORT}, which lets several processes share a port. */
         public Builder reusePort(boolean chosen) {
             reusePort = chosen;
             return this;
@@ -320,17 +321,17 @@ public final class WireServer {
         }
 
         /**
-         * Opens the port.
+         * Binds all addresses and starts the server.
          *
-         * @throws ListenException if an address cannot be listened on; none is then
+         * @throws ListenException if an address cannot be bound; no address stays bound in that case
          */
         public WireServer start() throws ListenException {
             if (tls == null
                     && (listen.containsValue(Encryption.REQUIRED) || listen.containsValue(Encryption.OPTIONAL))) {
-                throw new IllegalStateException("TLS without certificates");
+                throw new IllegalStateException("a listen address uses TLS, but TLS is not configured");
             }
             long directMemory = PlatformDependent.maxDirectMemory();
-            long requestBytes = (long) limits.maxMessageBytes() + MessageAssembler.PREFIX_BYTES;
+            long requestBytes = (long) limits.maxMessageBytes() + MessageDeframer.PREFIX_BYTES;
             var config = new PortConfig(
                     new MethodTable(methods),
                     http,
@@ -342,8 +343,8 @@ public final class WireServer {
                     budget == null ? RequestBudget.ofHeap(requestBytes) : budget);
             var server = new WireServer(loops, config, reusePort);
             try {
-                for (Map.Entry<SocketAddress, Encryption> place : listen.entrySet()) {
-                    server.listen(place.getKey(), place.getValue());
+                for (Map.Entry<SocketAddress, Encryption> entry : listen.entrySet()) {
+                    server.listen(entry.getKey(), entry.getValue());
                 }
             } catch (ListenException e) {
                 server.stopListening();
@@ -353,18 +354,18 @@ public final class WireServer {
         }
     }
 
-    /** What may be spoken at a place that is listened on. */
+    /** The encryption policy of a listen address. */
     public enum Encryption {
-        /** Plaintext alone. */
+        /** Plaintext only. */
         NONE,
-        /** Plaintext or TLS, as the first byte of each connection says. */
+        /** Plaintext or TLS, detected from the first byte of each connection. */
         OPTIONAL,
-        /** TLS alone. */
+        /** TLS only. */
         REQUIRED
     }
 
     /**
-     * An address could not be listened on. The message reads like
+     * Thrown if an address cannot be bound. The message has etcd's format, such as
      * {@code listen tcp 127.0.0.1:80: bind: permission denied}.
      */
     public static final class ListenException extends IOException {
@@ -376,7 +377,7 @@ public final class WireServer {
             this.address = address;
         }
 
-        /** The address that was asked for. */
+        /** Returns the address that could not be bound. */
         public SocketAddress address() {
             return address;
         }
@@ -391,8 +392,8 @@ public final class WireServer {
 
         private static String host(InetSocketAddress inet) {
             String host = inet.getHostString();
-            boolean bare = inet.getAddress() instanceof Inet6Address && host.indexOf(':') >= 0;
-            return bare ? "[" + host + "]" : host;
+            boolean needsBrackets = inet.getAddress() instanceof Inet6Address && host.indexOf(':') >= 0;
+            return needsBrackets ? "[" + host + "]" : host;
         }
 
         private static String reason(SocketAddress address, Throwable cause) {

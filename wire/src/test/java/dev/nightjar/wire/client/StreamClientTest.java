@@ -232,12 +232,12 @@ class StreamClientTest {
                             .closed
                             .get(60, TimeUnit.SECONDS)
                             .getDescription())
-                    .isEqualTo("the server has not accepted in time");
+                    .isEqualTo("timed out opening the stream");
             assertThat(call(loops, target, LONG, soon)
                             .closed
                             .get(60, TimeUnit.SECONDS)
                             .getDescription())
-                    .isEqualTo("the server gives no sign of life");
+                    .isEqualTo("keepalive timeout");
         }
     }
 

@@ -20,12 +20,12 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Random messages in random cuts to a sink of random mood. */
 @ExtendWith(LeakCheck.class)
-class MessageAssemblerTest {
+class MessageDeframerTest {
 
     private static final long SEED = Long.getLong("nightjar.seed", System.nanoTime());
     private static final int MAX_BODY_BYTES = 200_000;
 
-    private static final class Sink implements MessageAssembler.Sink {
+    private static final class Sink implements MessageDeframer.Listener {
         final Random random;
         final List<byte[]> got = new ArrayList<>();
         final Map<Integer, ByteBuf> retained = new HashMap<>();
@@ -36,12 +36,12 @@ class MessageAssemblerTest {
         }
 
         @Override
-        public boolean wantsMessage() {
+        public boolean isReady() {
             return wants;
         }
 
         @Override
-        public void onBody(int flag, ByteBuf body) {
+        public void onMessage(int flag, ByteBuf body) {
             got.add(Bytes.of(body));
             if (random.nextInt(4) == 0) {
                 retained.put(got.size() - 1, body.retain());
@@ -50,7 +50,7 @@ class MessageAssemblerTest {
         }
 
         @Override
-        public boolean admit(int flag, long bodyBytes) {
+        public boolean checkPrefix(int flag, long bodyBytes) {
             return flag == 0 && bodyBytes <= MAX_BODY_BYTES;
         }
 
@@ -76,7 +76,7 @@ class MessageAssemblerTest {
                 wire.writeBytes(Bytes.framed(sent.getLast()));
             }
             var sink = new Sink(random);
-            var assembler = new MessageAssembler(ByteBufAllocator.DEFAULT, sink);
+            var assembler = new MessageDeframer(ByteBufAllocator.DEFAULT, sink);
             feed(assembler, sink, wire.toByteArray(), random);
             while (assembler.pendingBytes() > 0) {
                 sink.wants = true;
@@ -91,13 +91,13 @@ class MessageAssemblerTest {
         }
     }
 
-    private static void feed(MessageAssembler assembler, Sink sink, byte[] bytes, Random random) {
+    private static void feed(MessageDeframer assembler, Sink sink, byte[] bytes, Random random) {
         int at = 0;
         while (at < bytes.length) {
             int longest = random.nextBoolean() ? 10 : 20_000;
             int n = Math.min(bytes.length - at, 1 + random.nextInt(longest));
             ByteBuf frame = ByteBufAllocator.DEFAULT.directBuffer(n).writeBytes(bytes, at, n);
-            assembler.accept(frame);
+            assembler.deframe(frame);
             frame.release();
             at += n;
             if (random.nextInt(3) == 0) {
@@ -110,10 +110,10 @@ class MessageAssemblerTest {
     @Test
     void nothing_is_handed_on_after_a_refused_prefix_or_the_close() {
         var sink = new Sink(new Random(1));
-        var assembler = new MessageAssembler(ByteBufAllocator.DEFAULT, sink);
-        assembler.accept(Unpooled.wrappedBuffer(Bytes.framed(7, new byte[3])));
+        var assembler = new MessageDeframer(ByteBufAllocator.DEFAULT, sink);
+        assembler.deframe(Unpooled.wrappedBuffer(Bytes.framed(7, new byte[3])));
         sink.wants = true;
-        assembler.accept(Unpooled.wrappedBuffer(Bytes.framed(new byte[3])));
+        assembler.deframe(Unpooled.wrappedBuffer(Bytes.framed(new byte[3])));
         assertThat(sink.got).isEmpty();
         assertThat(assembler.pendingBytes()).isZero();
         assembler.close();

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.wire.client;
 
-import dev.nightjar.wire.MessageAssembler;
+import dev.nightjar.wire.MessageDeframer;
 import dev.nightjar.wire.grpc.GrpcHeaders;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -36,45 +36,45 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An HTTP/2 connection to a server and the one call that it is there for; all its state is owned by its event loop.
- * Whatever ends one of them ends the other.
+ * An HTTP/2 client connection that carries exactly one gRPC call; closing either closes both. Not thread-safe; confined
+ * to the event loop.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the connection, which is told elsewhere
-final class ClientConnection extends Http2ConnectionHandler implements ClientStream, MessageAssembler.Sink {
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
+final class Http2ClientHandler extends Http2ConnectionHandler implements ClientStream, MessageDeframer.Listener {
 
-    private static final Status GONE = Status.UNAVAILABLE.withDescription("the connection was closed");
-    private static final Status SILENT = Status.UNAVAILABLE.withDescription("the server gives no sign of life");
-    private static final Status LATE = Status.UNAVAILABLE.withDescription("the server has not accepted in time");
-    private static final Status CLOSED_HERE = Status.UNAVAILABLE.withDescription("closed locally");
+    private static final Status CONNECTION_CLOSED = Status.UNAVAILABLE.withDescription("the connection was closed");
+    private static final Status KEEPALIVE_TIMEOUT = Status.UNAVAILABLE.withDescription("keepalive timeout");
+    private static final Status OPEN_TIMEOUT = Status.UNAVAILABLE.withDescription("timed out opening the stream");
+    private static final Status CLOSED_LOCALLY = Status.UNAVAILABLE.withDescription("closed locally");
 
-    private static final long PING = 0x7468_6572_653f_3f3fL;
+    private static final long PING_PAYLOAD = 0x7468_6572_653f_3f3fL;
 
-    /** Limits the bytes per round trip. It costs no memory, because messages are delivered as they arrive. */
+    /** Bounds the bytes in flight. A large window costs no memory, because messages are delivered on arrival. */
     private static final int WINDOW_BYTES = 16 << 20;
 
     private final StreamClient.Limits limits;
-    private final Http2Headers request;
+    private final Http2Headers requestHeaders;
     private final Listener listener;
-    private final MessageAssembler messages = new MessageAssembler(ByteBufAllocator.DEFAULT, this);
+    private final MessageDeframer deframer = new MessageDeframer(ByteBufAllocator.DEFAULT, this);
 
-    /** What was sent before there was a connection. */
-    private final Queue<ByteBuf> early = new ArrayDeque<>();
+    /** Messages sent before the connection was established. */
+    private final Queue<ByteBuf> pendingMessages = new ArrayDeque<>();
 
-    private @Nullable Future<Channel> connecting;
+    private @Nullable Future<Channel> connectFuture;
     private @Nullable ChannelHandlerContext context;
-    private @Nullable Future<?> pings;
+    private @Nullable Future<?> pingTimer;
     private int streamId;
-    private boolean accepted;
-    private boolean heard;
-    private long pingNanos;
-    private boolean flushQueued;
-    private boolean over;
+    private boolean headersReceived;
+    private boolean readSinceLastPing;
+    private long pingSentNanos;
+    private boolean flushScheduled;
+    private boolean closed;
 
-    private ClientConnection(
+    private Http2ClientHandler(
             Http2ConnectionDecoder decoder,
             Http2ConnectionEncoder encoder,
             StreamClient.Limits limits,
-            Http2Headers request,
+            Http2Headers requestHeaders,
             Listener listener) {
         super(
                 decoder,
@@ -82,91 +82,91 @@ final class ClientConnection extends Http2ConnectionHandler implements ClientStr
                 new Http2Settings().initialWindowSize(WINDOW_BYTES).pushEnabled(false),
                 true);
         this.limits = limits;
-        this.request = request;
+        this.requestHeaders = requestHeaders;
         this.listener = listener;
-        decoder.frameListener(new Frames());
+        decoder.frameListener(new FrameListener());
     }
 
-    static ClientConnection create(StreamClient.Limits limits, Http2Headers request, Listener listener) {
+    static Http2ClientHandler create(StreamClient.Limits limits, Http2Headers requestHeaders, Listener listener) {
         var connection = new DefaultHttp2Connection(false);
         var encoder = new DefaultHttp2ConnectionEncoder(connection, new DefaultHttp2FrameWriter());
         var decoder = new DefaultHttp2ConnectionDecoder(connection, encoder, new DefaultHttp2FrameReader());
-        return new ClientConnection(decoder, encoder, limits, request, listener);
+        return new Http2ClientHandler(decoder, encoder, limits, requestHeaders, listener);
     }
 
-    // ---- life ----
+    // ---- Lifecycle ----
 
-    /** Adopts the connection attempt, which is cancelled or closed when the call ends. */
-    void uses(Future<Channel> attempt) {
-        connecting = attempt;
+    /** Takes ownership of the connection attempt, which is cancelled or closed when the call ends. */
+    void setConnectFuture(Future<Channel> attempt) {
+        connectFuture = attempt;
     }
 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) throws Exception {
         context = ctx;
         super.handlerAdded(ctx);
-        begin(ctx); // the channel is connected already
+        startStream(ctx); // the channel is already connected
     }
 
-    private void begin(ChannelHandlerContext ctx) throws Http2Exception {
-        Http2Stream whole = connection().connectionStream();
-        int window = decoder().flowController().windowSize(whole);
-        decoder().flowController().incrementWindowSize(whole, WINDOW_BYTES - window);
+    private void startStream(ChannelHandlerContext ctx) throws Http2Exception {
+        Http2Stream connectionStream = connection().connectionStream();
+        int window = decoder().flowController().windowSize(connectionStream);
+        decoder().flowController().incrementWindowSize(connectionStream, WINDOW_BYTES - window);
         streamId = connection().local().incrementAndGetNextStreamId();
-        encoder().writeHeaders(ctx, streamId, request, 0, false, ctx.newPromise());
-        sendEarly();
+        encoder().writeHeaders(ctx, streamId, requestHeaders, 0, false, ctx.newPromise());
+        sendPending();
         flush(ctx);
-        heard = true;
+        readSinceLastPing = true;
         long nanos = limits.pingInterval().toNanos();
-        pings = ctx.executor().scheduleAtFixedRate(() -> ping(ctx), nanos, nanos, TimeUnit.NANOSECONDS);
+        pingTimer = ctx.executor().scheduleAtFixedRate(() -> ping(ctx), nanos, nanos, TimeUnit.NANOSECONDS);
     }
 
     private void ping(ChannelHandlerContext ctx) {
-        if (!heard) {
-            end(SILENT);
+        if (!readSinceLastPing) {
+            closeWith(KEEPALIVE_TIMEOUT);
             return;
         }
-        heard = false;
-        pingNanos = System.nanoTime();
-        encoder().writePing(ctx, false, PING, ctx.newPromise());
+        readSinceLastPing = false;
+        pingSentNanos = System.nanoTime();
+        encoder().writePing(ctx, false, PING_PAYLOAD, ctx.newPromise());
         flush(ctx);
     }
 
-    void openingIsOver() {
-        if (!accepted) {
-            end(LATE);
+    void onOpenTimeout() {
+        if (!headersReceived) {
+            closeWith(OPEN_TIMEOUT);
         }
     }
 
-    /** Ends everything, for the first reason that is told. */
-    void end(Status reason) {
-        if (over) {
+    /** Closes the call and the connection. Only the first status is reported. */
+    void closeWith(Status reason) {
+        if (closed) {
             return;
         }
-        over = true;
-        messages.close();
-        sendEarly();
-        if (pings != null) {
-            pings.cancel(false);
+        closed = true;
+        deframer.close();
+        sendPending();
+        if (pingTimer != null) {
+            pingTimer.cancel(false);
         }
-        if (connecting != null) {
-            Connector.abort(connecting);
+        if (connectFuture != null) {
+            Connector.abort(connectFuture);
         }
         listener.onClosed(reason);
     }
 
-    void broke(Throwable cause) {
+    void onFailure(Throwable cause) {
         Throwable reason = cause;
-        while (reason.getCause() != null && !isTelling(reason)) {
+        while (reason.getCause() != null && !isDescriptive(reason)) {
             reason = reason.getCause();
         }
-        end(Status.UNAVAILABLE
+        closeWith(Status.UNAVAILABLE
                 .withDescription(String.valueOf(reason.getMessage()))
                 .withCause(cause));
     }
 
-    /** Whether an exception says more than that there is another one behind it. */
-    private static boolean isTelling(Throwable reason) {
+    /** Returns whether an exception has a useful message of its own, rather than only wrapping its cause. */
+    private static boolean isDescriptive(Throwable reason) {
         return !(reason instanceof DecoderException)
                 && !(reason instanceof SSLException)
                 && reason.getMessage() != null;
@@ -175,95 +175,95 @@ final class ClientConnection extends Http2ConnectionHandler implements ClientStr
     @Override
     public void channelInactive(ChannelHandlerContext ctx) throws Exception {
         super.channelInactive(ctx);
-        end(GONE);
+        closeWith(CONNECTION_CLOSED);
     }
 
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-        broke(cause);
+        onFailure(cause);
     }
 
     @Override
     public void onError(ChannelHandlerContext ctx, boolean outbound, Throwable cause) {
-        broke(cause);
+        onFailure(cause);
     }
 
-    // ---- what is sent ----
+    // ---- Outbound ----
 
     @Override
     public void send(ByteBuf framedMessage) {
         int bytes = framedMessage.readableBytes();
-        if (over) {
+        if (closed) {
             framedMessage.release();
             listener.onSent(bytes);
             return;
         }
         ChannelHandlerContext ctx = context;
         if (ctx == null || streamId == 0) {
-            early.add(framedMessage);
+            pendingMessages.add(framedMessage);
             return;
         }
         ChannelPromise sent = ctx.newPromise();
         sent.addListener(done -> listener.onSent(bytes));
         encoder().writeData(ctx, streamId, framedMessage, 0, false, sent);
-        if (!flushQueued) {
-            flushQueued = true;
+        if (!flushScheduled) {
+            flushScheduled = true;
             ctx.executor().execute(() -> {
-                flushQueued = false;
+                flushScheduled = false;
                 flush(ctx);
             });
         }
     }
 
-    private void sendEarly() {
-        for (ByteBuf message = early.poll(); message != null; message = early.poll()) {
+    private void sendPending() {
+        for (ByteBuf message = pendingMessages.poll(); message != null; message = pendingMessages.poll()) {
             send(message);
         }
     }
 
     @Override
     public void close() {
-        end(CLOSED_HERE);
+        closeWith(CLOSED_LOCALLY);
     }
 
-    // ---- what comes ----
+    // ---- Inbound ----
 
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object msg) throws Exception {
-        heard = true;
+        readSinceLastPing = true;
         super.channelRead(ctx, msg);
     }
 
     @Override
-    public boolean wantsMessage() {
-        return !over;
+    public boolean isReady() {
+        return !closed;
     }
 
     @Override
-    public boolean admit(int flag, long bodyBytes) {
+    public boolean checkPrefix(int flag, long bodyBytes) {
         if (flag != 0) {
-            end(Status.INTERNAL.withDescription("a compressed message, which was not asked for"));
+            closeWith(Status.INTERNAL.withDescription("received an unexpected compressed message"));
         } else if (bodyBytes > limits.maxMessageBytes()) {
-            end(Status.RESOURCE_EXHAUSTED.withDescription(
-                    "a message of " + bodyBytes + " bytes where " + limits.maxMessageBytes() + " are taken"));
+            closeWith(Status.RESOURCE_EXHAUSTED.withDescription(
+                    "received message larger than max (" + bodyBytes + " vs. " + limits.maxMessageBytes() + ")"));
         }
-        return !over;
+        return !closed;
     }
 
     @Override
-    public void onBody(int flag, ByteBuf body) {
+    public void onMessage(int flag, ByteBuf body) {
         listener.onMessage(body);
     }
 
-    private final class Frames extends Http2FrameAdapter {
+    private final class FrameListener extends Http2FrameAdapter {
 
         @Override
         public void onHeadersRead(
                 ChannelHandlerContext ctx, int stream, Http2Headers headers, int padding, boolean endOfStream) {
             if (endOfStream || headers.contains(GrpcHeaders.STATUS) || !"200".contentEquals(headers.status())) {
-                end(statusOf(headers));
+                closeWith(statusOf(headers));
             } else {
-                accepted = true;
+                headersReceived = true;
             }
         }
 
@@ -283,40 +283,40 @@ final class ClientConnection extends Http2ConnectionHandler implements ClientStr
         @Override
         public int onDataRead(ChannelHandlerContext ctx, int stream, ByteBuf data, int padding, boolean endOfStream) {
             int bytes = data.readableBytes() + padding;
-            messages.accept(data);
+            deframer.deframe(data);
             if (endOfStream) {
-                end(GONE);
+                closeWith(CONNECTION_CLOSED);
             }
             return bytes;
         }
 
         @Override
         public void onPingAckRead(ChannelHandlerContext ctx, long data) {
-            if (data == PING) {
-                listener.onRoundTrip(System.nanoTime() - pingNanos);
+            if (data == PING_PAYLOAD) {
+                listener.onRoundTrip(System.nanoTime() - pingSentNanos);
             }
         }
 
         @Override
         public void onRstStreamRead(ChannelHandlerContext ctx, int stream, long errorCode) {
-            end(GONE);
+            closeWith(CONNECTION_CLOSED);
         }
 
         @Override
         public void onGoAwayRead(ChannelHandlerContext ctx, int lastStream, long errorCode, ByteBuf reason) {
-            String why = reason.isReadable() ? ": " + reason.toString(StandardCharsets.US_ASCII) : "";
-            end(Status.UNAVAILABLE.withDescription("the server goes away" + why));
+            String detail = reason.isReadable() ? ": " + reason.toString(StandardCharsets.US_ASCII) : "";
+            closeWith(Status.UNAVAILABLE.withDescription("received GOAWAY" + detail));
         }
     }
 
     private static Status statusOf(Http2Headers headers) {
         CharSequence code = headers.get(GrpcHeaders.STATUS);
         if (code == null) {
-            return Status.UNAVAILABLE.withDescription("the server answers with HTTP status " + headers.status());
+            return Status.UNAVAILABLE.withDescription("unexpected HTTP status " + headers.status());
         }
         Status status = Status.fromCodeValue(Integer.parseInt(code.toString()));
         CharSequence text = headers.get(GrpcHeaders.MESSAGE);
-        // Unlike in a form, a plus sign stands for itself.
+        // URLDecoder would turn a plus sign into a space.
         return text == null
                 ? status
                 : status.withDescription(

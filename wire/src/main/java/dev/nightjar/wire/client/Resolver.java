@@ -15,15 +15,15 @@ import java.util.concurrent.Executor;
 /**
  * Resolves host names off the event loops, with at most one pending lookup per name. Thread-safe.
  *
- * <p>The JVM runs uncached lookups of one name one after another. With a slow resolver, those of abandoned connection
+ * <p>The JVM serializes uncached lookups of the same name. With a slow DNS server, the lookups of abandoned connection
  * attempts would pile up until no attempt gets a result in time.
  */
-final class Lookups {
+final class Resolver {
     private final Executor executor;
     private final Map<String, CompletableFuture<List<InetAddress>>> pending = new ConcurrentHashMap<>();
 
-    /** @param executor runs the lookups, which block */
-    Lookups(Executor executor) {
+    /** @param executor runs the blocking lookups */
+    Resolver(Executor executor) {
         this.executor = executor;
     }
 

@@ -15,12 +15,12 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadFactory;
 
 /**
- * An event loop group whose loops report their termination on their own threads. Netty's start the thread of {@code
- * GlobalEventExecutor} for that, which is not a daemon and stays for another second.
+ * A group whose event loops complete their termination futures on their own threads. Netty's default would start the
+ * {@code GlobalEventExecutor} thread, which is not a daemon and lingers for a second.
  */
-final class LoopGroup extends MultiThreadIoEventLoopGroup {
+final class Group extends MultiThreadIoEventLoopGroup {
 
-    LoopGroup(int loops, ThreadFactory threads, IoHandlerFactory handlers) {
+    Group(int loops, ThreadFactory threads, IoHandlerFactory handlers) {
         super(loops, threads, handlers);
     }
 
