@@ -9,8 +9,11 @@ import io.netty.channel.ChannelOption;
 import io.netty.channel.DefaultChannelId;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
+import io.netty.channel.IoEventLoop;
+import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
+import io.netty.channel.SingleThreadIoEventLoop;
 import io.netty.channel.epoll.Epoll;
 import io.netty.channel.epoll.EpollDomainSocketChannel;
 import io.netty.channel.epoll.EpollIoHandler;
@@ -27,12 +30,16 @@ import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.channel.unix.UnixChannelOption;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.FastThreadLocalThread;
+import io.netty.util.concurrent.Future;
+import io.netty.util.concurrent.ImmediateEventExecutor;
+import io.netty.util.concurrent.Promise;
 import java.net.SocketAddress;
 import java.net.StandardSocketOptions;
 import java.net.UnixDomainSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -185,5 +192,34 @@ public final class EventLoops implements AutoCloseable {
      */
     public static boolean isNativeAccessEnabled() {
         return EventLoops.class.getModule().isNativeAccessEnabled();
+    }
+
+    /**
+     * A group whose event loops complete their termination futures on their own threads. Netty's default would start
+     * the {@code GlobalEventExecutor} thread, which is not a daemon and lingers for a second.
+     */
+    private static final class Group extends MultiThreadIoEventLoopGroup {
+
+        Group(int loops, ThreadFactory threads, IoHandlerFactory handlers) {
+            super(loops, threads, handlers);
+        }
+
+        @Override
+        protected IoEventLoop newChild(Executor executor, IoHandlerFactory handlers, Object... args) {
+            Promise<Boolean> terminated = ImmediateEventExecutor.INSTANCE.newPromise();
+            Executor reporting = loop -> executor.execute(() -> {
+                try {
+                    loop.run();
+                } finally {
+                    terminated.trySuccess(true);
+                }
+            });
+            return new SingleThreadIoEventLoop(this, reporting, handlers) {
+                @Override
+                public Future<?> terminationFuture() {
+                    return terminated;
+                }
+            };
+        }
     }
 }

@@ -32,14 +32,14 @@ public final class RequestBudget {
      * The budget has four pools, so that one kind of abuse cannot displace other traffic: calls and request bytes, each
      * for authenticated and for unauthenticated connections. Every pool applies the same three rules.
      *
-     * <p>1. Fair share. A large consumer may hold no more than is still free, which is half of the pool if it is alone.
+     * 1. Fair share. A large consumer may hold no more than is still free, which is half of the pool if it is alone.
      * Beyond that its new calls or bytes are rejected; existing ones are unaffected.
      *
-     * <p>2. Eviction. Many small consumers can fill a pool without breaking rule 1. Rejecting the next arrival would
+     * 2. Eviction. Many small consumers can fill a pool without breaking rule 1. Rejecting the next arrival would
      * penalize well-behaved clients, so the pool evicts the reservations with the highest product of size and time
      * without progress, until an eighth of it is free. Eviction runs on the victim's event loop.
      *
-     * <p>3. Hard limit. Until the victims have released their memory, the pool may be overdrawn by half. Beyond that
+     * 3. Hard limit. Until the victims have released their memory, the pool may be overdrawn by half. Beyond that
      * only the smallest consumers are admitted.
      */
 
@@ -54,7 +54,7 @@ public final class RequestBudget {
     public static final int CALL_BYTES = 2 << 10;
 
     /** Estimated memory of one parsed header, without its name and value. */
-    static final int HEADER_BYTES = 96;
+    public static final int HEADER_BYTES = 96;
 
     private static final Logger LOG = LoggerFactory.getLogger(RequestBudget.class);
 
@@ -168,7 +168,7 @@ public final class RequestBudget {
             calls = new Reservation(this, disconnect);
         }
 
-        boolean isAuthenticated() {
+        public boolean isAuthenticated() {
             return tier.equals(authenticated);
         }
 
@@ -275,7 +275,7 @@ public final class RequestBudget {
          * Like {@link #tryResize}, for a complete HTTP response that the client has not read yet. The charge is capped
          * at the maximum size of one request, so that a large profile can still be downloaded.
          */
-        boolean tryRetainResponse(int responseBytes) {
+        public boolean tryRetainResponse(int responseBytes) {
             return tryResize(Math.min(responseBytes, currentPool().largeBytes));
         }
 

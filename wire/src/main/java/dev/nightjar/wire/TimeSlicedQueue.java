@@ -7,7 +7,9 @@ package dev.nightjar.wire;
 import io.netty.channel.EventLoop;
 import io.netty.util.concurrent.FastThreadLocal;
 import java.util.ArrayDeque;
+import java.util.LinkedHashSet;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 
 /**
  * Runs tasks on an event loop in submission order, for a short time slice between two polls of the sockets.
@@ -49,6 +51,52 @@ public final class TimeSlicedQueue {
         } finally {
             if (!queue.isEmpty()) {
                 runAfterPoll(loop, queue);
+            }
+        }
+    }
+
+    /** Returns a group that runs {@code action} on {@code loop} for each item added to it. */
+    public <T> Group<T> newGroup(EventLoop loop, Consumer<T> action) {
+        return new Group<>(loop, action);
+    }
+
+    /**
+     * A FIFO set of work items that occupies at most one slot in the queue, so that groups are served round-robin. Not
+     * thread-safe; confined to its event loop.
+     */
+    public final class Group<T> {
+        private final EventLoop loop;
+        private final Consumer<T> action;
+        private final LinkedHashSet<T> items = new LinkedHashSet<>();
+        private boolean submitted;
+
+        private Group(EventLoop loop, Consumer<T> action) {
+            this.loop = loop;
+            this.action = action;
+        }
+
+        public void add(T item) {
+            items.add(item);
+            submitNext();
+        }
+
+        public void remove(T item) {
+            items.remove(item);
+        }
+
+        private void submitNext() {
+            if (!submitted && !items.isEmpty()) {
+                submitted = true;
+                submit(loop, this::runNext);
+            }
+        }
+
+        private void runNext() {
+            submitted = false;
+            if (!items.isEmpty()) {
+                T next = items.removeFirst();
+                submitNext();
+                action.accept(next);
             }
         }
     }

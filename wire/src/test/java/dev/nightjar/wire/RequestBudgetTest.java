@@ -53,7 +53,7 @@ class RequestBudgetTest {
     }
 
     @Test
-    void one_connection_gets_half_of_a_pool_and_keeps_what_it_has() {
+    void one_connection_is_limited_to_half_of_a_pool_without_eviction() {
         Account greedy = user("greedy");
         assertThat(greedy.tryOpenCall(8 * MIB)).isTrue();
         assertThat(greedy.tryOpenCall(1)).isFalse();
@@ -70,7 +70,7 @@ class RequestBudgetTest {
     }
 
     @Test
-    void stalled_requests_are_evicted_for_a_larger_one_that_arrives() {
+    void stalled_requests_are_evicted_for_a_new_one() {
         for (int i = 0; i < 32; i++) {
             var _ = hold(user("u"), "stalled " + i, MIB / 2);
             advance(100);
@@ -82,7 +82,7 @@ class RequestBudgetTest {
     }
 
     @Test
-    void a_victim_that_completes_its_request_in_time_is_spared() {
+    void victim_that_makes_progress_is_not_evicted() {
         Reservation first = hold(anonymous("a"), "first", MIB);
         for (int i = 0; i < 4; i++) {
             advance(100);
@@ -94,7 +94,7 @@ class RequestBudgetTest {
     }
 
     @Test
-    void a_connection_that_completes_calls_outlasts_smaller_ones_that_do_not() {
+    void idle_connections_are_evicted_before_a_larger_busy_one() {
         Account busy = user("busy");
         assertThat(busy.tryOpenCall(4 * MIB)).isTrue();
         for (int i = 0; i < 200; i++) {
@@ -119,7 +119,7 @@ class RequestBudgetTest {
     }
 
     @Test
-    void only_small_requests_pass_while_victims_still_hold_their_memory() {
+    void only_small_requests_are_admitted_above_the_hard_limit() {
         for (int i = 0; i < 6; i++) {
             var _ = hold(anonymous("a"), "large", MIB);
         }
@@ -128,8 +128,8 @@ class RequestBudgetTest {
     }
 
     @Test
-    void a_write_in_flight_is_not_evicted_and_evicts_nobody_in_vain() {
-        var _ = hold(user("u"), "innocent", 1000);
+    void in_flight_writes_are_exempt_from_eviction_and_do_not_evict_others() {
+        var _ = hold(user("u"), "bystander", 1000);
         for (int i = 0; i < 20; i++) {
             assertThat(user("u").reserve(() -> evicted.add("write")).tryRetain(MIB))
                     .isTrue();
@@ -144,7 +144,7 @@ class RequestBudgetTest {
     }
 
     @Test
-    void a_cancelled_request_stays_charged_while_a_queue_may_hold_it() {
+    void cancelled_request_stays_charged_while_it_may_be_queued() {
         Reservation request = user("u").reserve(() -> {});
         assertThat(request.tryRetain(MIB)).isTrue();
         request.releaseWhenProcessed();
@@ -155,7 +155,7 @@ class RequestBudgetTest {
     }
 
     @Test
-    void one_request_fits_however_small_the_heap_is() {
+    void one_request_fits_regardless_of_heap_size() {
         RequestBudget tiny = new RequestBudget(1000, MIB, () -> 0);
         assertThat(tiny.open(loop.eventLoop(), "a", () -> {}).reserve(() -> {}).tryResize(MIB))
                 .isTrue();

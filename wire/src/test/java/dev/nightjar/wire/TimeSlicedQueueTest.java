@@ -17,21 +17,21 @@ class TimeSlicedQueueTest {
 
     private final LinkedBlockingQueue<String> done = new LinkedBlockingQueue<>();
 
-    /** Works for one time slice. */
+    /** Spins for one time slice. */
     private void work(String name) {
-        long begun = System.nanoTime();
-        while (System.nanoTime() - begun < TimeSlicedQueue.SLICE_NANOS) {
+        long startNanos = System.nanoTime();
+        while (System.nanoTime() - startNanos < TimeSlicedQueue.SLICE_NANOS) {
             Thread.onSpinWait();
         }
         done.add(name);
     }
 
     @Test
-    void a_loop_does_other_things_between_long_tasks() throws Exception {
+    void event_loop_runs_other_tasks_between_time_slices() throws Exception {
         try (EventLoops loops = EventLoops.create(1)) {
             EventLoop loop = loops.all().getFirst();
             loop.submit(
-                            () -> { // so that all are there before the first begins
+                            () -> { // so that all are queued before the first runs
                                 queue.submit(loop, () -> {
                                     loop.execute(() -> done.add("other"));
                                     work("first");

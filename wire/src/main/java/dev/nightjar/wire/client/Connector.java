@@ -17,13 +17,18 @@ import io.netty.util.concurrent.Promise;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
+import java.net.UnknownHostException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -175,5 +180,46 @@ final class Connector {
                 tryNext(done.cause());
             }
         });
+    }
+
+    /**
+     * Resolves host names off the event loops, with at most one pending lookup per name. Thread-safe.
+     *
+     * <p>The JVM serializes uncached lookups of the same name. With a slow DNS server, the lookups of abandoned
+     * connection attempts would pile up until no attempt gets a result in time.
+     */
+    static final class Resolver {
+        private final Executor executor;
+        private final Map<String, CompletableFuture<List<InetAddress>>> pending = new ConcurrentHashMap<>();
+
+        /** @param executor runs the blocking lookups */
+        Resolver(Executor executor) {
+            this.executor = executor;
+        }
+
+        /** The result is shared, so callers must not complete or cancel it. */
+        CompletableFuture<List<InetAddress>> resolve(String host) {
+            var result = new CompletableFuture<List<InetAddress>>();
+            CompletableFuture<List<InetAddress>> running = pending.putIfAbsent(host, result);
+            if (running != null) {
+                return running;
+            }
+            executor.execute(() -> {
+                try {
+                    result.complete(lookUp(host));
+                } catch (UnknownHostException | RuntimeException e) {
+                    result.completeExceptionally(e);
+                }
+            });
+            return result;
+        }
+
+        private List<InetAddress> lookUp(String host) throws UnknownHostException {
+            try {
+                return List.of(InetAddress.getAllByName(host));
+            } finally {
+                pending.remove(host);
+            }
+        }
     }
 }

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.wire.client;
 
-import dev.nightjar.wire.MessageDeframer;
 import dev.nightjar.wire.grpc.GrpcHeaders;
+import dev.nightjar.wire.grpc.MessageDeframer;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;

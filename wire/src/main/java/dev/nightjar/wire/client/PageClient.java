@@ -5,6 +5,7 @@
 package dev.nightjar.wire.client;
 
 import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.client.Connector.Resolver;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;

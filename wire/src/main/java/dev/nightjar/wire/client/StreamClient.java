@@ -5,6 +5,7 @@
 package dev.nightjar.wire.client;
 
 import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.client.Connector.Resolver;
 import dev.nightjar.wire.grpc.GrpcHeaders;
 import io.grpc.Status;
 import io.netty.channel.Channel;

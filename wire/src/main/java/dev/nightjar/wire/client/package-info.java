@@ -2,6 +2,9 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** TODO describe dev.nightjar.wire.client */
+/**
+ * Clients for communication between members. Start with {@link dev.nightjar.wire.client.StreamClient}, which opens the
+ * long-lived gRPC streams between peers.
+ */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.wire.client;

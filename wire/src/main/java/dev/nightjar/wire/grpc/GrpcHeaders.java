@@ -4,7 +4,6 @@
  */
 package dev.nightjar.wire.grpc;
 
-import dev.nightjar.wire.MetadataCodec;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.handler.codec.http2.DefaultHttp2Headers;
@@ -12,6 +11,9 @@ import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.ReadOnlyHttp2Headers;
 import io.netty.util.AsciiString;
 import java.nio.charset.StandardCharsets;
+import java.util.Base64;
+import java.util.Map;
+import java.util.Set;
 
 /** Encodes and decodes gRPC's HTTP/2 headers: content type, timeout, status and custom metadata. */
 public final class GrpcHeaders {
@@ -28,6 +30,9 @@ public final class GrpcHeaders {
     static final AsciiString SUPPORTED_ENCODINGS = AsciiString.cached("gzip,identity");
     public static final AsciiString POST = AsciiString.cached("POST");
 
+    /** Returned by {@link #parseTimeoutNanos} for an invalid value. */
+    public static final long MALFORMED_TIMEOUT = -1;
+
     private static final AsciiString OK_200 = AsciiString.cached("200");
 
     public static final Http2Headers RESPONSE_HEADERS =
@@ -40,6 +45,20 @@ public final class GrpcHeaders {
 
     private static final AsciiString[] CODES = codes();
     private static final char[] HEX = "0123456789ABCDEF".toCharArray();
+
+    private static final int MAX_TIMEOUT_DIGITS = 8;
+
+    /** Protocol headers, which are never exposed as or taken from custom metadata. */
+    private static final Set<String> RESERVED = Set.of(
+            "content-type",
+            "te",
+            "grpc-timeout",
+            "grpc-encoding",
+            "grpc-accept-encoding",
+            "grpc-status",
+            "grpc-message",
+            "content-length",
+            "connection");
 
     private GrpcHeaders() {}
 
@@ -65,7 +84,7 @@ public final class GrpcHeaders {
         if (gzip) {
             headers.set(ENCODING, GZIP);
         }
-        MetadataCodec.writeMetadata(metadata, headers);
+        writeMetadata(metadata, headers);
         return headers;
     }
 
@@ -94,7 +113,7 @@ public final class GrpcHeaders {
         if (status.getCode() == Status.Code.UNIMPLEMENTED) {
             headers.set(ACCEPT_ENCODING, SUPPORTED_ENCODINGS);
         }
-        MetadataCodec.writeMetadata(trailers, headers);
+        writeMetadata(trailers, headers);
         return headers;
     }
 
@@ -119,9 +138,6 @@ public final class GrpcHeaders {
         }
         return codes;
     }
-
-    public static final long MALFORMED_TIMEOUT = -1;
-    private static final int MAX_TIMEOUT_DIGITS = 8;
 
     /** Nanoseconds, at most {@link Long#MAX_VALUE}, or {@link #MALFORMED_TIMEOUT}. */
     public static long parseTimeoutNanos(CharSequence text) {
@@ -154,5 +170,77 @@ public final class GrpcHeaders {
             case 'H' -> 3_600_000_000_000L;
             default -> MALFORMED_TIMEOUT;
         };
+    }
+
+    /**
+     * Extracts the custom metadata from request headers. Values of {@code -bin} headers are base64-decoded.
+     *
+     * @throws IllegalArgumentException if a binary value is not valid base64
+     */
+    static Metadata readMetadata(Http2Headers headers) {
+        var metadata = new Metadata();
+        for (Map.Entry<CharSequence, CharSequence> header : headers) {
+            String name = header.getKey().toString();
+            if (!name.startsWith(":") && !RESERVED.contains(name) && isMetadataKey(name)) {
+                addMetadata(metadata, name, header.getValue());
+            }
+        }
+        return metadata;
+    }
+
+    private static void addMetadata(Metadata metadata, String name, CharSequence value) {
+        if (name.endsWith(Metadata.BINARY_HEADER_SUFFIX)) {
+            Metadata.Key<byte[]> key = Metadata.Key.of(name, Metadata.BINARY_BYTE_MARSHALLER);
+            for (String part : value.toString().split(",", -1)) {
+                metadata.put(key, decodeBinary(name, part.trim()));
+            }
+        } else {
+            metadata.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value.toString());
+        }
+    }
+
+    private static byte[] decodeBinary(String name, String base64) {
+        try {
+            return Base64.getDecoder().decode(base64);
+        } catch (IllegalArgumentException e) {
+            throw new IllegalArgumentException(
+                    "malformed binary metadata \"" + base64 + "\" in header \"" + name + "\"", e);
+        }
+    }
+
+    public static void writeMetadata(Metadata metadata, Http2Headers headers) {
+        for (String name : metadata.keys()) {
+            if (RESERVED.contains(name)) {
+                continue;
+            }
+            if (name.endsWith(Metadata.BINARY_HEADER_SUFFIX)) {
+                var values = metadata.getAll(Metadata.Key.of(name, Metadata.BINARY_BYTE_MARSHALLER));
+                if (values != null) {
+                    for (byte[] value : values) {
+                        headers.add(
+                                AsciiString.of(name),
+                                Base64.getEncoder().withoutPadding().encodeToString(value));
+                    }
+                }
+            } else {
+                var values = metadata.getAll(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER));
+                if (values != null) {
+                    for (String value : values) {
+                        headers.add(AsciiString.of(name), value);
+                    }
+                }
+            }
+        }
+    }
+
+    private static boolean isMetadataKey(String name) {
+        for (int i = 0; i < name.length(); i++) {
+            char c = name.charAt(i);
+            boolean valid = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
+            if (!valid) {
+                return false;
+            }
+        }
+        return !name.isEmpty();
     }
 }

@@ -7,6 +7,8 @@ package dev.nightjar.wire.inprocess;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.grpc.MessageDeframer;
+import dev.nightjar.wire.inprocess.InProcessChannel.InProcessConnection;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -24,7 +26,6 @@ import org.slf4j.LoggerFactory;
 final class InProcessCall implements RawCall {
     private static final Logger LOG = LoggerFactory.getLogger(InProcessCall.class);
     private static final Status FAILED = Status.INTERNAL.withDescription("the server failed on this call");
-    private static final int PREFIX_BYTES = 5;
 
     /** The caller holds a response about three times on the heap: serialized, parsed and converted. */
     private static final long MAX_RESPONSE_BYTES = Runtime.getRuntime().maxMemory() / 6;
@@ -167,7 +168,7 @@ final class InProcessCall implements RawCall {
     /** Reads the prefix of a message and allocates its buffer; fails the call and returns null if it is too large. */
     private @Nullable ByteBuf allocate(ByteBuf bytes) {
         long length = bytes.getUnsignedInt(bytes.readerIndex() + 1);
-        bytes.skipBytes(PREFIX_BYTES);
+        bytes.skipBytes(MessageDeframer.PREFIX_BYTES);
         if (length > Math.min(MAX_RESPONSE_BYTES, Integer.MAX_VALUE - 8)) {
             fail(Status.RESOURCE_EXHAUSTED.withDescription(
                     "a response of " + length + " bytes does not fit into a sixth of the heap"));

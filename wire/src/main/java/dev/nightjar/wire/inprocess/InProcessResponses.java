@@ -71,9 +71,9 @@ public final class InProcessResponses {
     }
 
     /** Makes the call unwritable (true) or lifts that restriction (false). */
-    public void pause(boolean pause) {
+    public void pause(boolean setPaused) {
         synchronized (this) {
-            paused = pause;
+            paused = setPaused;
         }
         wakeProducer();
     }

@@ -6,30 +6,35 @@ package dev.nightjar.wire.server;
 
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
-import dev.nightjar.wire.LazyHandler;
-import dev.nightjar.wire.MessageDeframer;
-import dev.nightjar.wire.MethodTable;
-import dev.nightjar.wire.PortConfig;
-import dev.nightjar.wire.PortTuning;
-import dev.nightjar.wire.QuotaByteDistributor;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.RequestBudget;
-import dev.nightjar.wire.ServiceHandler;
-import dev.nightjar.wire.UnreadBytes;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.WireTls;
+import dev.nightjar.wire.grpc.GrpcRouter;
+import dev.nightjar.wire.grpc.MessageDeframer;
+import dev.nightjar.wire.grpc.ServerCallAdapter;
+import dev.nightjar.wire.http2.Http2ServerHandler;
+import dev.nightjar.wire.transport.AbstractHttpExchange;
+import dev.nightjar.wire.transport.Connection;
+import dev.nightjar.wire.transport.PortConfig;
+import dev.nightjar.wire.transport.ResponseLimiter;
 import io.grpc.ServerMethodDefinition;
 import io.grpc.ServerServiceDefinition;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoop;
 import io.netty.channel.RecvByteBufAllocator;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.epoll.EpollChannelOption;
+import io.netty.channel.group.ChannelGroup;
+import io.netty.channel.group.DefaultChannelGroup;
 import io.netty.channel.unix.DomainSocketAddress;
+import io.netty.util.concurrent.ImmediateEventExecutor;
 import io.netty.util.internal.PlatformDependent;
 import java.io.IOException;
 import java.net.Inet6Address;
@@ -49,10 +54,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -74,25 +80,45 @@ public final class WireServer {
     private static final int TCP_KEEPALIVE_SECONDS = 15;
 
     /** The high mark fits one write round of an HTTP/2 connection, so that it needs only one system call. */
-    private static final WriteBufferWaterMark WRITE_WATER_MARK = new WriteBufferWaterMark(
-            QuotaByteDistributor.CONNECTION_QUOTA_BYTES / 8, QuotaByteDistributor.CONNECTION_QUOTA_BYTES);
+    private static final WriteBufferWaterMark WRITE_WATER_MARK =
+            new WriteBufferWaterMark(Http2ServerHandler.WRITE_QUOTA_BYTES / 8, Http2ServerHandler.WRITE_QUOTA_BYTES);
 
     /** The minimum fits several small requests with their control frames, so that few reads are cut short. */
     private static final RecvByteBufAllocator READ_ALLOCATOR = new AdaptiveRecvByteBufAllocator(1024, 2048, 64 * 1024);
 
-    private final List<Channel> listeners = new ArrayList<>();
-    private final List<SocketAddress> addresses = new ArrayList<>();
-    private final AtomicBoolean listening = new AtomicBoolean(true);
+    /** Estimated memory of a channel and its pipeline before a protocol is installed. */
+    private static final int CHANNEL_BYTES = 4 << 10;
+
     private final EventLoops loops;
     private final PortConfig config;
-    private final Connections connections;
+    private final GrpcRouter router;
+    private final @Nullable WireTls tls;
     private final boolean reusePort;
+    private final List<Channel> listeners = new ArrayList<>();
+    private final List<SocketAddress> addresses = new ArrayList<>();
+    private final Map<EventLoop, PendingHandshakes> pendingHandshakes = new HashMap<>();
+    private final ChannelGroup connections = new DefaultChannelGroup(ImmediateEventExecutor.INSTANCE, true);
+    private final AtomicInteger connectionCount = new AtomicInteger();
+    private final AtomicBoolean listening = new AtomicBoolean(true);
+    private volatile boolean draining;
 
-    private WireServer(EventLoops loops, PortConfig config, boolean reusePort) {
+    private WireServer(
+            EventLoops loops, PortConfig config, GrpcRouter router, @Nullable WireTls tls, boolean reusePort) {
         this.loops = loops;
         this.config = config;
+        this.router = router;
+        this.tls = tls;
         this.reusePort = reusePort;
-        connections = new Connections(config, loops.all());
+        // At least half of the connection limit is kept for established connections.
+        int maxPending =
+                Math.min(config.tuning().maxPendingHandshakes(), config.limits().maxConnections() / 2);
+        int maxPendingPerLoop = Math.max(1, maxPending / loops.all().size());
+        for (EventLoop loop : loops.all()) {
+            pendingHandshakes.put(
+                    loop,
+                    new PendingHandshakes(
+                            loop, maxPendingPerLoop, config.tuning().handshakeTimeout()));
+        }
     }
 
     /** Returns a builder for a server that runs on {@code loops}. */
@@ -128,9 +154,15 @@ public final class WireServer {
      */
     public CompletableFuture<Void> shutdown(Duration grace) {
         stopListening();
-        connections.drain();
-        var deadline = loops.all().getFirst().schedule(connections::cut, grace.toMillis(), TimeUnit.MILLISECONDS);
-        return connections.whenClosed().thenRun(() -> deadline.cancel(false));
+        draining = true;
+        for (Channel channel : connections) {
+            channel.pipeline().fireUserEventTriggered(Connection.Event.DRAIN);
+        }
+        Runnable closeAll = connections::close;
+        var deadline = loops.all().getFirst().schedule(closeAll, grace.toMillis(), TimeUnit.MILLISECONDS);
+        var closed = new CompletableFuture<Void>();
+        connections.newCloseFuture().addListener(_ -> closed.complete(null));
+        return closed.thenRun(() -> deadline.cancel(false));
     }
 
     /**
@@ -162,7 +194,12 @@ public final class WireServer {
                 .option(ChannelOption.SO_BACKLOG, ACCEPT_BACKLOG)
                 .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, WRITE_WATER_MARK)
                 .childOption(ChannelOption.RECVBUF_ALLOCATOR, READ_ALLOCATOR)
-                .childHandler(new ConnectionInitializer(config, encryption, connections));
+                .childHandler(new ChannelInitializer<>() {
+                    @Override
+                    protected void initChannel(Channel channel) {
+                        accept(channel, encryption);
+                    }
+                });
         if (inet) {
             bootstrap.childOption(ChannelOption.TCP_NODELAY, true).childOption(ChannelOption.SO_KEEPALIVE, true);
             if (reusePort) {
@@ -180,6 +217,37 @@ public final class WireServer {
         }
         listeners.add(bound.channel());
         addresses.add(inet ? bound.channel().localAddress() : address);
+    }
+
+    /** Sets up a new connection, or closes it if a limit is reached. Runs on its event loop. */
+    private void accept(Channel channel, Encryption encryption) {
+        if (!tryRegister(channel)) {
+            channel.close();
+            return;
+        }
+        Connection connection = Connection.open(channel, config);
+        if (!connection.account().chargeConnection(CHANNEL_BYTES)) {
+            channel.close();
+            return;
+        }
+        PendingHandshakes pending = Objects.requireNonNull(pendingHandshakes.get(channel.eventLoop()));
+        pending.add(channel);
+        channel.pipeline().addLast(new ProtocolNegotiator(connection, router, encryption, tls, pending));
+    }
+
+    /** Returns false if there are too many connections or the server is shutting down. */
+    private boolean tryRegister(Channel channel) {
+        if (connectionCount.incrementAndGet() > config.limits().maxConnections()) {
+            connectionCount.decrementAndGet();
+            return false;
+        }
+        config.observer().connections(1);
+        channel.closeFuture().addListener(_ -> {
+            connectionCount.decrementAndGet();
+            config.observer().connections(-1);
+        });
+        connections.add(channel);
+        return !draining; // checked last, so that a concurrent shutdown cannot miss the channel
     }
 
     /** Removes the file of a Unix domain socket, which outlives its process and would make the next bind fail. */
@@ -200,7 +268,10 @@ public final class WireServer {
     public static final class Builder {
 
         private static final HttpHandler NOT_FOUND = exchange -> exchange.respond(
-                404, "text/plain; charset=utf-8", "404 page not found\n".getBytes(StandardCharsets.US_ASCII), Map.of());
+                404,
+                AbstractHttpExchange.PLAIN_TEXT,
+                "404 page not found\n".getBytes(StandardCharsets.US_ASCII),
+                Map.of());
 
         private final EventLoops loops;
         private final Map<SocketAddress, Encryption> listen = new LinkedHashMap<>();
@@ -208,7 +279,7 @@ public final class WireServer {
         private HttpHandler http = NOT_FOUND;
         private WireLimits limits = WireLimits.defaults();
         private WireObserver observer = new WireObserver() {};
-        private PortTuning tuning = PortTuning.defaults();
+        private PortConfig.Tuning tuning = PortConfig.Tuning.defaults();
         private @Nullable WireTls tls;
         private @Nullable RequestBudget budget;
         private boolean reusePort;
@@ -253,13 +324,12 @@ public final class WireServer {
          * Registers the methods of a grpc-java service, except those already registered. The service runs on the event
          * loops and must not block.
          */
-        public Builder service(ServerServiceDefinition service) {
-            return add(service, null);
-        }
-
-        /** Serves a generated service that may block: its callbacks run on {@code executor}, in order for each call. */
-        public Builder service(ServerServiceDefinition service, Executor executor) {
-            return add(service, executor);
+        public Builder service(ServerServiceDefinition addService) {
+            for (ServerMethodDefinition<?, ?> method : addService.getMethods()) {
+                methods.putIfAbsent(
+                        method.getMethodDescriptor().getFullMethodName(), ServerCallAdapter.newHandler(method));
+            }
+            return this;
         }
 
         /**
@@ -268,15 +338,7 @@ public final class WireServer {
          * @param fullMethod {@code package.Service/Name}
          */
         public Builder rare(String fullMethod, Supplier<ServerMethodDefinition<?, ?>> method) {
-            return raw(fullMethod, new LazyHandler(method));
-        }
-
-        private Builder add(ServerServiceDefinition service, @Nullable Executor executor) {
-            for (ServerMethodDefinition<?, ?> method : service.getMethods()) {
-                String name = method.getMethodDescriptor().getFullMethodName();
-                methods.putIfAbsent(name, new ServiceHandler<>(method, executor));
-            }
-            return this;
+            return raw(fullMethod, ServerCallAdapter.newLazyHandler(method));
         }
 
         /** Sets the handler for requests that are not gRPC. The default responds with 404. */
@@ -286,8 +348,8 @@ public final class WireServer {
         }
 
         /** Sets the limits. The default is {@link WireLimits#defaults()}. */
-        public Builder limits(WireLimits chosen) {
-            limits = chosen;
+        public Builder limits(WireLimits value) {
+            limits = value;
             return this;
         }
 
@@ -298,25 +360,25 @@ public final class WireServer {
         }
 
         /** Sets the observer for metrics. */
-        public Builder observer(WireObserver chosen) {
-            observer = chosen;
+        public Builder observer(WireObserver value) {
+            observer = value;
             return this;
         }
 
         /** Sets the TLS configuration, which is required unless all addresses are plaintext. */
-        public Builder tls(WireTls chosen) {
-            tls = chosen;
+        public Builder tls(WireTls value) {
+            tls = value;
             return this;
         }
 
         /** Sets {@code SO_REUSEPORT}, which lets several processes share a port. */
-        public Builder reusePort(boolean chosen) {
-            reusePort = chosen;
+        public Builder reusePort(boolean value) {
+            reusePort = value;
             return this;
         }
 
-        public Builder tuning(PortTuning chosen) {
-            tuning = chosen;
+        public Builder tuning(PortConfig.Tuning value) {
+            tuning = value;
             return this;
         }
 
@@ -330,18 +392,16 @@ public final class WireServer {
                     && (listen.containsValue(Encryption.REQUIRED) || listen.containsValue(Encryption.OPTIONAL))) {
                 throw new IllegalStateException("a listen address uses TLS, but TLS is not configured");
             }
-            long directMemory = PlatformDependent.maxDirectMemory();
+            var backlog = new ResponseLimiter.Backlog(limits.unreadBytes(), PlatformDependent.maxDirectMemory());
             long requestBytes = (long) limits.maxMessageBytes() + MessageDeframer.PREFIX_BYTES;
             var config = new PortConfig(
-                    new MethodTable(methods),
                     http,
                     limits,
                     observer,
-                    tls,
                     tuning,
-                    UnreadBytes.of(limits.unreadBytes(), directMemory),
+                    backlog,
                     budget == null ? RequestBudget.ofHeap(requestBytes) : budget);
-            var server = new WireServer(loops, config, reusePort);
+            var server = new WireServer(loops, config, new GrpcRouter(methods), tls, reusePort);
             try {
                 for (Map.Entry<SocketAddress, Encryption> entry : listen.entrySet()) {
                     server.listen(entry.getKey(), entry.getValue());

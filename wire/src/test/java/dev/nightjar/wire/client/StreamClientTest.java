@@ -6,15 +6,14 @@ package dev.nightjar.wire.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.wire.Bytes;
 import dev.nightjar.wire.EventLoops;
-import dev.nightjar.wire.LeakCheck;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
-import dev.nightjar.wire.ServerConnectionBuilder;
-import dev.nightjar.wire.TestPort;
 import dev.nightjar.wire.WireTls;
+import dev.nightjar.wire.server.TestServer;
 import dev.nightjar.wire.server.WireServer.Encryption;
+import dev.nightjar.wire.testing.Bytes;
+import dev.nightjar.wire.testing.LeakCheck;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -46,8 +45,9 @@ class StreamClientTest {
 
     private static final Duration LONG = Duration.ofMinutes(2);
     private static final int MAX_MESSAGE_BYTES = 2 << 20;
+    private static final int SERVER_WINDOW_BYTES = 1 << 20;
 
-    /** A call and what became of it. */
+    /** A client call that records its events. */
     private static final class Call implements ClientStream.Listener {
         final BlockingQueue<byte[]> messages = new LinkedBlockingQueue<>();
         final CompletableFuture<Status> closed = new CompletableFuture<>();
@@ -88,7 +88,7 @@ class StreamClientTest {
 
         @Override
         public void onClosed(Status reason) {
-            assertThat(closed.complete(reason)).as("told once").isTrue();
+            assertThat(closed.complete(reason)).as("onClosed is called once").isTrue();
         }
     }
 
@@ -106,14 +106,14 @@ class StreamClientTest {
         return new Call(loops, new StreamClient(loops, Runnable::run, limits), target);
     }
 
-    private static Call call(TestPort port, String method) {
+    private static Call call(TestServer port, String method) {
         return call(port.loops, port.address(), method);
     }
 
     @Test
-    void messages_of_all_sizes_go_there_and_back_in_order() throws Exception {
+    void messages_of_all_sizes_round_trip_in_order() throws Exception {
         for (EventLoops loops : List.of(EventLoops.create(1), EventLoops.createNio(1))) {
-            try (var port = TestPort.openOn(loops, builder -> builder)) {
+            try (var port = TestServer.openOn(loops, builder -> builder)) {
                 Call call = call(port, "Bidi");
                 var random = new Random(1);
                 List<byte[]> sent = new ArrayList<>();
@@ -132,16 +132,16 @@ class StreamClientTest {
     }
 
     @Test
-    void an_expanded_window_lets_more_bytes_be_in_flight() throws Exception {
+    void expanded_window_allows_more_bytes_in_flight() throws Exception {
         RawHandler stalled = (call, _) -> {
-            call.expandWindow(8 * ServerConnectionBuilder.WINDOW_BYTES);
+            call.expandWindow(8 * SERVER_WINDOW_BYTES);
             call.read(false);
             return RawCall.Listener.DEAF;
         };
-        try (var port = TestPort.openOn(EventLoops.create(1), builder -> builder.raw("test.Echo/Stalled", stalled))) {
+        try (var port = TestServer.openOn(EventLoops.create(1), builder -> builder.raw("test.Echo/Stalled", stalled))) {
             Call call = call(port, "Stalled");
             for (int i = 0; i < 4; i++) {
-                call.send(new byte[ServerConnectionBuilder.WINDOW_BYTES]);
+                call.send(new byte[SERVER_WINDOW_BYTES]);
                 assertThat(call.sent.poll(60, TimeUnit.SECONDS)).isNotNull();
             }
             assertThat(call.closed).isNotDone();
@@ -149,21 +149,22 @@ class StreamClientTest {
     }
 
     @Test
-    void a_host_is_found_by_its_name() throws Exception {
-        try (var port = TestPort.open()) {
+    void host_name_is_resolved() throws Exception {
+        try (var port = TestServer.open()) {
             var byName = InetSocketAddress.createUnresolved(
                     "localhost", port.address().getPort());
             Call call = call(port.loops, byName, "Bidi");
             call.send(Bytes.of("a"));
             assertThat(call.next()).isEqualTo(Bytes.of("a"));
-            Call lost = call(port.loops, InetSocketAddress.createUnresolved("nowhere.invalid", 1), "Bidi");
-            assertThat(lost.closed.get(60, TimeUnit.SECONDS).getDescription()).contains("nowhere.invalid");
+            Call unresolvable = call(port.loops, InetSocketAddress.createUnresolved("nowhere.invalid", 1), "Bidi");
+            assertThat(unresolvable.closed.get(60, TimeUnit.SECONDS).getDescription())
+                    .contains("nowhere.invalid");
         }
     }
 
     @Test
     void calls_share_a_pending_lookup_but_not_a_finished_one() throws Exception {
-        try (var port = TestPort.open()) {
+        try (var port = TestServer.open()) {
             BlockingQueue<Runnable> lookups = new LinkedBlockingQueue<>();
             var client =
                     new StreamClient(port.loops, lookups::add, new StreamClient.Limits(MAX_MESSAGE_BYTES, LONG, LONG));
@@ -171,7 +172,7 @@ class StreamClientTest {
                     "localhost", port.address().getPort());
             var target = new StreamClient.Target(byName, "test.Echo/Bidi", null);
             List<Call> calls = List.of(new Call(port.loops, client, target), new Call(port.loops, client, target));
-            Call byAddress = call(port, "Bidi"); // on the same loop, so the other two have begun when it responds
+            Call byAddress = call(port, "Bidi"); // same event loop, so the other two have started when it responds
             byAddress.send(Bytes.of("a"));
             assertThat(byAddress.next()).isEqualTo(Bytes.of("a"));
 
@@ -190,8 +191,8 @@ class StreamClientTest {
     }
 
     @Test
-    void the_servers_status_is_told() throws Exception {
-        try (var port = TestPort.open()) {
+    void server_status_is_reported() throws Exception {
+        try (var port = TestServer.open()) {
             Call call = call(port, "Fail");
             call.send(Bytes.of("9 100% wrong + late – for good"));
             Status status = call.closed.get(60, TimeUnit.SECONDS);
@@ -203,11 +204,11 @@ class StreamClientTest {
     }
 
     @Test
-    void a_server_that_is_not_there_or_goes_is_unavailable() throws Exception {
+    void stopped_or_absent_server_is_unavailable() throws Exception {
         try (var loops = EventLoops.create(1)) {
             Call call;
             SocketAddress address;
-            try (var port = TestPort.open()) {
+            try (var port = TestServer.open()) {
                 address = port.address();
                 call = call(loops, address, "Bidi");
                 call.send(Bytes.of("a"));
@@ -223,17 +224,17 @@ class StreamClientTest {
     }
 
     @Test
-    void a_server_that_says_nothing_is_given_up() throws Exception {
+    void unresponsive_server_times_out() throws Exception {
         try (var loops = EventLoops.create(1);
                 var silent = new ServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
             var target = new StreamClient.Target(silent.getLocalSocketAddress(), "test.Echo/Bidi", null);
-            Duration soon = Duration.ofMillis(50);
-            assertThat(call(loops, target, soon, LONG)
+            Duration shortTimeout = Duration.ofMillis(50);
+            assertThat(call(loops, target, shortTimeout, LONG)
                             .closed
                             .get(60, TimeUnit.SECONDS)
                             .getDescription())
                     .isEqualTo("timed out opening the stream");
-            assertThat(call(loops, target, LONG, soon)
+            assertThat(call(loops, target, LONG, shortTimeout)
                             .closed
                             .get(60, TimeUnit.SECONDS)
                             .getDescription())
@@ -242,8 +243,8 @@ class StreamClientTest {
     }
 
     @Test
-    void a_message_that_is_too_large_ends_the_call_before_it_is_there() throws Exception {
-        try (var port = TestPort.open()) {
+    void oversized_message_fails_the_call_before_delivery() throws Exception {
+        try (var port = TestServer.open()) {
             Call call = call(port, "Flood");
             call.send(Bytes.of(Integer.toString(MAX_MESSAGE_BYTES + 1)));
             assertThat(call.closed.get(60, TimeUnit.SECONDS).getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
@@ -252,18 +253,18 @@ class StreamClientTest {
     }
 
     @Test
-    void no_more_leaves_than_the_server_takes() throws Exception {
-        try (var port = TestPort.open()) {
+    void sends_respect_the_server_window() throws Exception {
+        try (var port = TestServer.open()) {
             Call slow = call(port, "Paused");
             for (int i = 0; i < 8; i++) {
                 slow.send(new byte[(1 << 20) - 5]);
             }
-            RawCall paused = port.echo.hanging.poll(60, TimeUnit.SECONDS);
+            RawCall paused = port.echo.calls.poll(60, TimeUnit.SECONDS);
             assertThat(paused).isNotNull();
             Call other = call(port, "Bidi");
             other.send(new byte[MAX_MESSAGE_BYTES]);
             assertThat(other.next()).hasSize(MAX_MESSAGE_BYTES);
-            assertThat(slow.sent).as("of 1 MiB each").hasSizeLessThanOrEqualTo(1);
+            assertThat(slow.sent).as("completed 1 MiB sends").hasSizeLessThanOrEqualTo(1);
             port.loops.all().getFirst().execute(() -> paused.read(true));
             for (int i = 0; i < 8; i++) {
                 assertThat(slow.sent.poll(60, TimeUnit.SECONDS)).isEqualTo(1 << 20);
@@ -272,7 +273,7 @@ class StreamClientTest {
     }
 
     @Test
-    void tls_is_spoken_with_a_server_whose_certificate_is_trusted() throws Exception {
+    void tls_requires_a_trusted_certificate_for_the_host_name() throws Exception {
         X509Bundle certificate = new CertificateBuilder()
                 .subject("CN=server")
                 .addSanDnsName("localhost")
@@ -284,15 +285,15 @@ class StreamClientTest {
                 .applicationProtocolConfig(WireTls.alpn())
                 .build();
         SslContextBuilder client = SslContextBuilder.forClient().applicationProtocolConfig(WireTls.alpn());
-        SslContext suspicious = client.build();
+        SslContext untrusting = client.build();
         SslContext trusting = client.trustManager(certificate.getCertificate()).build();
-        try (var port = TestPort.open(Encryption.REQUIRED, () -> server, builder -> builder)) {
+        try (var port = TestServer.open(Encryption.REQUIRED, () -> server, builder -> builder)) {
             var address = InetSocketAddress.createUnresolved(
                     "localhost", port.address().getPort());
             Call call = call(port.loops, address, "Bidi", trusting);
             call.send(new byte[300_000]);
             assertThat(call.next()).hasSize(300_000);
-            assertThat(call(port.loops, address, "Bidi", suspicious)
+            assertThat(call(port.loops, address, "Bidi", untrusting)
                             .closed
                             .get(60, TimeUnit.SECONDS)
                             .getCode())

@@ -49,7 +49,7 @@ class InProcessChannelTest {
     }
 
     @Test
-    void a_response_too_large_for_the_heap_fails_only_its_call() throws Exception {
+    void response_too_large_for_the_heap_fails_only_its_call() throws Exception {
         InProcessResponses responses = start(channel(
                 (call, request) -> call.sendPart(call.buffer(0).writeByte(0).writeInt(Integer.MAX_VALUE), true)));
         assertEnds(responses, Status.Code.RESOURCE_EXHAUSTED);
@@ -57,7 +57,7 @@ class InProcessChannelTest {
     }
 
     @Test
-    void a_handler_that_throws_fails_only_its_call() throws Exception {
+    void handler_exception_fails_only_its_call() throws Exception {
         InProcessChannel channel = channel((call, request) -> {
             throw new IllegalStateException("expected by the test");
         });

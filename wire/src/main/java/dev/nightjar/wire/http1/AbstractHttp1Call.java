@@ -1,0 +1,113 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire.http1;
+
+import dev.nightjar.wire.HttpCall;
+import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.transport.AbstractCall;
+import dev.nightjar.wire.transport.Connection;
+import dev.nightjar.wire.transport.ResponseLimiter;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelOutboundInvoker;
+import java.util.function.Function;
+
+/**
+ * Base class of the streaming HTTP/1.1 and WebSocket calls, which have their connection to themselves. Tracks queued
+ * bytes and writability. Not thread-safe; confined to the event loop.
+ */
+abstract class AbstractHttp1Call extends AbstractCall implements HttpCall {
+    final Listener listener;
+    private final Http1Reader reader;
+    private final ResponseLimiter.Backlog backlog;
+    private long queuedBytes;
+    private boolean blocked;
+    private boolean recheckScheduled;
+    private boolean closed;
+
+    AbstractHttp1Call(Connection connection, Http1Reader reader, Function<HttpCall, Listener> handler) {
+        super(connection);
+        this.reader = reader;
+        backlog = connection.config().backlog();
+        listener = handler.apply(this);
+    }
+
+    /** Returns false once the response has ended or the client has disconnected. */
+    final boolean isOpen() {
+        return !closed;
+    }
+
+    /** Marks the call as ended. Returns false if it already was. */
+    final boolean tryClose() {
+        boolean wasOpen = !closed;
+        closed = true;
+        return wasOpen;
+    }
+
+    final void onClosed() {
+        if (tryClose()) {
+            listener.onClosed();
+        }
+    }
+
+    @Override
+    public final void read() {
+        reader.readLater();
+    }
+
+    @Override
+    public final RequestBudget.Reservation reserve(Runnable onEvicted) {
+        return connection().account().reserve(onEvicted);
+    }
+
+    /** Writes and flushes a message, and counts its {@code bytes} as queued until the write completes. */
+    final ChannelFuture write(ChannelOutboundInvoker out, Object message, int bytes) {
+        queuedBytes += bytes;
+        backlog.add(bytes);
+        return out.writeAndFlush(message).addListener(_ -> {
+            queuedBytes -= bytes;
+            backlog.add(-bytes);
+            if (blocked && !recheckScheduled && hasCapacity()) {
+                recheckScheduled = true;
+                loop().execute(this::recheck);
+            }
+        });
+    }
+
+    private void recheck() {
+        recheckScheduled = false;
+        if (hasCapacity()) {
+            blocked = false;
+            listener.onWritable();
+        }
+    }
+
+    private boolean hasCapacity() {
+        int maxQueuedBytes = connection().config().limits().streamQueueBytes();
+        return !closed && queuedBytes < Math.min(maxQueuedBytes, backlog.maxStreamBytes());
+    }
+
+    @Override
+    public final boolean isWritable() {
+        boolean writable = hasCapacity();
+        blocked |= !writable;
+        return writable;
+    }
+
+    @Override
+    public final void keeps(int bytes) {
+        backlog.add(bytes);
+    }
+
+    /** Runs the task immediately, because the previous response on this connection has already been written. */
+    @Override
+    public final void whenRoom(long expectedBytes, Runnable task) {
+        task.run();
+    }
+
+    @Override
+    public final long queuedBytes() {
+        return queuedBytes;
+    }
+}

@@ -1,0 +1,288 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire.http1;
+
+import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.transport.AbstractHttpExchange;
+import dev.nightjar.wire.transport.Connection;
+import io.grpc.Status;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.handler.codec.TooLongFrameException;
+import io.netty.handler.codec.http.DefaultFullHttpResponse;
+import io.netty.handler.codec.http.HttpContent;
+import io.netty.handler.codec.http.HttpDecoderConfig;
+import io.netty.handler.codec.http.HttpHeaderNames;
+import io.netty.handler.codec.http.HttpHeaderValues;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.HttpServerCodec;
+import io.netty.handler.codec.http.HttpUtil;
+import io.netty.handler.codec.http.HttpVersion;
+import io.netty.handler.codec.http.LastHttpContent;
+import io.netty.handler.codec.http.TooLongHttpHeaderException;
+import io.netty.handler.codec.http.TooLongHttpLineException;
+import io.netty.handler.codec.http.websocketx.WebSocketFrame;
+import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The server side of an HTTP/1.1 connection. Not thread-safe; confined to the event loop.
+ *
+ * <p>Requests are served one at a time: the next starts when the previous response has been written, so pipelined
+ * requests wait in order under TCP backpressure. Input is read only on demand, except that one read stays outstanding
+ * while a response is produced, in order to detect a disconnect.
+ */
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
+public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object> {
+    private static final Logger LOG = LoggerFactory.getLogger(Http1ServerHandler.class);
+
+    private static final int MAX_REQUEST_LINE_BYTES = 8 * 1024;
+
+    /** More than one read can contain; nothing further is read while requests are queued. */
+    private static final int MAX_PIPELINED_REQUESTS = 8 * 1024;
+
+    private final Connection connection;
+    private final Channel channel;
+    private final Http1InputMeter meter;
+    private final Http1Reader reader;
+    private @Nullable Http1Exchange current;
+
+    /** A WebSocket upgrade request, which is served once it has been read completely. */
+    private @Nullable HttpRequest pendingUpgrade;
+
+    /** A request that arrived before the current response was complete. */
+    private @Nullable HttpRequest pipelined;
+
+    /** Stays charged, because the decoder keeps the buffer that it has grown for the longest header. */
+    private long largestCallBytes;
+
+    private long currentCallBytes;
+
+    private Http1ServerHandler(Connection connection) {
+        this.connection = connection;
+        channel = connection.channel();
+        meter = new Http1InputMeter(connection.account(), () -> evict(RequestBudget.TOO_MANY_BYTES));
+        reader = new Http1Reader(connection);
+    }
+
+    /** Adds the HTTP/1.1 codec and this handler to the end of a connection's pipeline. */
+    public static void install(Connection connection) {
+        var decoderConfig = new HttpDecoderConfig()
+                .setMaxInitialLineLength(MAX_REQUEST_LINE_BYTES)
+                .setMaxHeaderSize(connection.config().limits().maxHeaderListBytes());
+        var handler = new Http1ServerHandler(connection);
+        connection
+                .channel()
+                .pipeline()
+                .addLast(handler.meter)
+                .addLast(new HttpServerCodec(decoderConfig, MAX_PIPELINED_REQUESTS))
+                .addLast(handler.meter.messageQueue())
+                .addLast(handler);
+    }
+
+    @Override
+    public void handlerAdded(ChannelHandlerContext ctx) {
+        channel.config().setAutoRead(false);
+        reader.readWithTimeout();
+    }
+
+    @Override
+    public void handlerRemoved(ChannelHandlerContext ctx) {
+        reader.cancelTimeout();
+        Http1Exchange exchange = current;
+        if (exchange != null) {
+            current = null;
+            exchange.onClosed();
+        }
+    }
+
+    @Override
+    public void channelReadComplete(ChannelHandlerContext ctx) {
+        reader.onReadComplete();
+    }
+
+    @Override
+    protected void channelRead0(ChannelHandlerContext ctx, Object message) {
+        reader.onMessage();
+        meter.onDequeued(message);
+        switch (message) {
+            case HttpRequest request -> onRequest(request);
+            case HttpContent content -> onContent(content);
+            case WebSocketFrame frame when current != null -> current.onFrame(frame);
+            default -> channel.close(); // bytes sent before the WebSocket handshake was complete
+        }
+    }
+
+    private void onRequest(HttpRequest request) {
+        long callBytes = callBytes(request);
+        if (!connection.account().tryOpenCall(callBytes + Math.max(0, callBytes - largestCallBytes))) {
+            evict(RequestBudget.TOO_MANY_CALLS);
+            return;
+        }
+        largestCallBytes = Math.max(largestCallBytes, callBytes);
+        if (current == null) {
+            start(request);
+        } else {
+            pipelined = request;
+            reader.setSuspended(true);
+        }
+    }
+
+    private static long callBytes(HttpRequest request) {
+        return RequestBudget.CALL_BYTES + Http1InputMeter.headBytes(request);
+    }
+
+    private void start(HttpRequest request) {
+        reader.cancelTimeout();
+        if (!hasSupportedEncoding(request)) {
+            rejectMalformed(HttpResponseStatus.NOT_IMPLEMENTED);
+        } else if (request.decoderResult().isFailure()) {
+            rejectMalformed(statusFor(request.decoderResult().cause()));
+        } else if (!hasValidHost(request)) {
+            rejectMalformed(HttpResponseStatus.BAD_REQUEST);
+        } else if (WebSocketCall.isUpgrade(request)) {
+            pendingUpgrade = request;
+            reader.readWithTimeout();
+        } else {
+            serve(request);
+        }
+    }
+
+    private void onContent(HttpContent content) {
+        boolean last = content instanceof LastHttpContent;
+        HttpRequest upgrade = pendingUpgrade;
+        if (upgrade != null && last) {
+            pendingUpgrade = null;
+            reader.cancelTimeout();
+            serve(upgrade);
+        }
+        if (current == null) {
+            channel.close();
+        } else if (content.decoderResult().isFailure()) {
+            boolean tooLong = content.decoderResult().cause() instanceof TooLongFrameException;
+            current.onInputFailed(Status.INVALID_ARGUMENT.withDescription(
+                    tooLong ? "header line too long" : "invalid byte in chunk length"));
+        } else {
+            current.onContent(content.content(), last);
+        }
+    }
+
+    private void serve(HttpRequest request) {
+        var exchange = new Http1Exchange(connection, reader, request, meter::onUpgrade, this::advance);
+        if (!exchange.tryParseTarget(request.uri())) {
+            rejectMalformed(HttpResponseStatus.BAD_REQUEST);
+            return;
+        }
+        if (HttpUtil.is100ContinueExpected(request)) {
+            channel.writeAndFlush(new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE));
+        }
+        current = exchange;
+        currentCallBytes = callBytes(request);
+        exchange.invokeHandler();
+        if (!exchange.isStreaming()) {
+            reader.readLater(); // to discard the body
+        }
+    }
+
+    /** Moves on to the next request if the current exchange is complete. */
+    private void advance() {
+        Http1Exchange exchange = current;
+        if (exchange == null || !exchange.isComplete()) {
+            return;
+        }
+        current = null;
+        connection.account().closeCall(currentCallBytes);
+        HttpRequest next = pipelined;
+        if (!exchange.isKeepAlive()) {
+            channel.close();
+        } else if (next != null) {
+            pipelined = null;
+            reader.setSuspended(false);
+            start(next);
+        } else {
+            reader.readWithTimeout();
+        }
+    }
+
+    /** Requires one Host header, which HTTP/1.0 may omit. With several, a proxy might have used a different one. */
+    private static boolean hasValidHost(HttpRequest request) {
+        int hosts = request.headers().getAll(HttpHeaderNames.HOST).size();
+        return hosts == 1 || (hosts == 0 && request.protocolVersion().compareTo(HttpVersion.HTTP_1_1) < 0);
+    }
+
+    private static boolean hasSupportedEncoding(HttpRequest request) {
+        return request.headers().getAll(HttpHeaderNames.TRANSFER_ENCODING).stream()
+                .allMatch(HttpHeaderValues.CHUNKED::contentEqualsIgnoreCase);
+    }
+
+    private static HttpResponseStatus statusFor(Throwable decoderFailure) {
+        return switch (decoderFailure) {
+            case TooLongHttpHeaderException _ -> HttpResponseStatus.REQUEST_HEADER_FIELDS_TOO_LARGE;
+            case TooLongHttpLineException _ -> HttpResponseStatus.REQUEST_URI_TOO_LONG;
+            default -> HttpResponseStatus.BAD_REQUEST;
+        };
+    }
+
+    /** Responds with an error and closes, because the start of the next request is unknown. */
+    private void rejectMalformed(HttpResponseStatus status) {
+        respondAndClose(channel, status, AbstractHttpExchange.PLAIN_TEXT, AbstractHttpExchange.errorBody(status));
+    }
+
+    /** Responds with a {@link RequestBudget} error in the format of the JSON gateway, and closes. */
+    static void rejectOverBudget(Channel channel, Status status) {
+        String json = "{\"code\":" + status.getCode().value() + ",\"message\":\"" + status.getDescription() + "\"}";
+        respondAndClose(
+                channel,
+                HttpResponseStatus.TOO_MANY_REQUESTS,
+                "application/json",
+                json.getBytes(StandardCharsets.US_ASCII));
+    }
+
+    private static void respondAndClose(Channel channel, HttpResponseStatus status, String contentType, byte[] body) {
+        var response = new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, status, Unpooled.wrappedBuffer(body));
+        response.headers()
+                .set(HttpHeaderNames.CONTENT_TYPE, contentType)
+                .setInt(HttpHeaderNames.CONTENT_LENGTH, body.length);
+        HttpUtil.setKeepAlive(response, false);
+        channel.writeAndFlush(response).addListener(ChannelFutureListener.CLOSE);
+    }
+
+    /** Closes the connection to free its memory, without waiting for the client to read the error. */
+    private void evict(Status status) {
+        if (current == null) {
+            rejectOverBudget(channel, status);
+        } else {
+            current.onInputFailed(status);
+        }
+        channel.close();
+    }
+
+    @Override
+    public void userEventTriggered(ChannelHandlerContext ctx, Object event) throws Exception {
+        if (event == Connection.Event.EVICT) {
+            if (current != null) {
+                current.onInputFailed(RequestBudget.TOO_MANY_CALLS);
+            }
+        } else if (event != Connection.Event.DRAIN) {
+            super.userEventTriggered(ctx, event);
+        } else if (current != null) {
+            current.disableKeepAlive();
+        } else {
+            channel.close();
+        }
+    }
+
+    @Override
+    public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+        LOG.debug("I/O error on connection {}", channel, cause);
+        channel.close();
+    }
+}

@@ -1,0 +1,271 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire.http2;
+
+import dev.nightjar.wire.transport.Connection;
+import dev.nightjar.wire.transport.ResponseLimiter;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelPromise;
+import io.netty.channel.DefaultChannelPromise;
+import io.netty.handler.codec.http2.Http2ConnectionHandler;
+import io.netty.handler.codec.http2.Http2Error;
+import io.netty.handler.codec.http2.Http2Exception;
+import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.handler.codec.http2.Http2Stream;
+import java.util.List;
+import java.util.function.Supplier;
+
+/**
+ * Writes the frames of all streams of a connection and decides when to flush. Not thread-safe; confined to the event
+ * loop.
+ *
+ * <p>Flushes are coalesced. Frames written while inbound data is being processed are flushed by {@code
+ * channelReadComplete}; all others by one task that the first write schedules. Once {@link #EARLY_FLUSH_BYTES} have
+ * accumulated, they are flushed immediately.
+ */
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
+final class ConnectionWriter {
+    /** Flushing this much immediately copies it to the socket while it is still in the CPU cache. */
+    static final int EARLY_FLUSH_BYTES = 32 * 1024;
+
+    private final Connection connection;
+    private final Http2ConnectionHandler codec;
+    private final Supplier<ChannelHandlerContext> context;
+    private final QuotaByteDistributor distributor;
+    private final ResponseLimiter limiter;
+    private final KeepAliveManager.Enforcer enforcer;
+    private final PingAcknowledger pingAcks;
+    private final Runnable flushTask = this::runScheduledFlush;
+    private final Runnable nextRoundTask = this::runNextRound;
+    private boolean reading;
+    private boolean corked;
+    private boolean flushScheduled;
+    private boolean nextRoundScheduled;
+    private int unflushedBytes;
+
+    /** @param context supplies the context of {@code codec} once that is in a pipeline */
+    ConnectionWriter(
+            Connection connection,
+            Http2ConnectionHandler codec,
+            Supplier<ChannelHandlerContext> context,
+            QuotaByteDistributor distributor,
+            ResponseLimiter limiter,
+            KeepAliveManager.Enforcer enforcer) {
+        this.connection = connection;
+        this.codec = codec;
+        this.context = context;
+        this.distributor = distributor;
+        this.limiter = limiter;
+        this.enforcer = enforcer;
+        pingAcks = new PingAcknowledger(connection.eventLoop(), this::writePingAck, this::flush);
+    }
+
+    private ChannelHandlerContext ctx() {
+        return context.get();
+    }
+
+    // ---- Frames ----
+
+    void writeHeaders(Http2Stream stream, Http2Headers headers, boolean endOfStream) {
+        ChannelPromise promise = ctx().newPromise();
+        codec.encoder().writeHeaders(ctx(), stream.id(), headers, 0, endOfStream, promise);
+        if (endOfStream) {
+            resetWhenWritten(stream, promise);
+        }
+        onWrite(0);
+    }
+
+    /** Takes ownership of {@code data}. {@code owner} is notified when it was written or discarded. */
+    void writeData(Http2Stream stream, ByteBuf data, boolean endOfStream, ServerStream owner) {
+        int bytes = data.readableBytes();
+        var promise = new DataPromise(owner, bytes);
+        limiter.onQueued(bytes);
+        codec.encoder().writeData(ctx(), stream.id(), data, 0, endOfStream, promise);
+        onWrite(bytes);
+        if (endOfStream) {
+            resetWhenWritten(stream, promise);
+        }
+    }
+
+    /** Stops a client that is still sending after the response is complete (RFC 9113, section 8.1). */
+    private void resetWhenWritten(Http2Stream stream, ChannelPromise lastWrite) {
+        if (stream.state() == Http2Stream.State.HALF_CLOSED_REMOTE) {
+            return;
+        }
+        lastWrite.addListener(_ -> {
+            if (stream.state() == Http2Stream.State.HALF_CLOSED_LOCAL) {
+                codec.encoder().writeRstStream(ctx(), stream.id(), Http2Error.NO_ERROR.code(), ctx().newPromise());
+                scheduleFlush();
+            }
+        });
+    }
+
+    void reset(Http2Stream stream, Http2Error error) {
+        codec.resetStream(ctx(), stream.id(), error.code(), ctx().newPromise());
+        scheduleFlush();
+    }
+
+    void acknowledgePing(long payload) {
+        if (pingAcks.onPing(payload)) {
+            scheduleFlush();
+        }
+    }
+
+    private void writePingAck(long payload) {
+        codec.encoder().writePing(ctx(), true, payload, ctx().newPromise());
+    }
+
+    // ---- Flow control ----
+
+    /** Returns whether the socket and both send windows have space beyond the bytes that the stream has queued. */
+    boolean isWritable(Http2Stream stream, long queuedBytes) {
+        return connection.channel().isWritable()
+                && codec.encoder().flowController().windowSize(stream) > queuedBytes
+                && connectionWindow() > 0;
+    }
+
+    private int connectionWindow() {
+        return codec.encoder().flowController().windowSize(codec.connection().connectionStream());
+    }
+
+    void returnProcessedBytes(Http2Stream stream, int bytes) {
+        try {
+            if (codec.decoder().flowController().consumeBytes(stream, bytes)) {
+                scheduleFlush();
+            }
+        } catch (Http2Exception e) {
+            codec.onError(ctx(), true, e);
+        }
+    }
+
+    void expandWindow(Http2Stream stream, int bytes) {
+        var controller = codec.decoder().flowController();
+        try {
+            for (Http2Stream target : List.of(codec.connection().connectionStream(), stream)) {
+                controller.incrementWindowSize(target, Math.max(0, bytes - controller.initialWindowSize(target)));
+            }
+            scheduleFlush();
+        } catch (Http2Exception e) {
+            codec.onError(ctx(), true, e);
+        }
+    }
+
+    // ---- Flushing ----
+
+    void onRead() {
+        reading = true;
+    }
+
+    /** Called just before the flush in {@code channelReadComplete}. */
+    void onReadComplete() {
+        beginRound();
+        reading = false; // writes triggered by that flush must schedule their own
+    }
+
+    /** Suppresses early flushes until {@link #uncork}, which must follow in the same task. */
+    void cork() {
+        flushIfLarge();
+        corked = true;
+    }
+
+    /**
+     * During a read, the flush is left to the next response or to the end of the read. By then the client's half-close
+     * has been processed, which avoids a needless RST_STREAM.
+     */
+    void uncork() {
+        corked = false;
+        if (reading || !flushIfLarge()) {
+            scheduleFlush();
+        }
+    }
+
+    private void onWrite(int bytes) {
+        enforcer.reset();
+        pingAcks.onWrite(bytes);
+        unflushedBytes += bytes;
+        if (!corked && !flushIfLarge()) {
+            scheduleFlush();
+        }
+    }
+
+    private boolean flushIfLarge() {
+        boolean large = unflushedBytes >= EARLY_FLUSH_BYTES;
+        if (large) {
+            flush();
+        }
+        return large;
+    }
+
+    private void scheduleFlush() {
+        if (!reading && !flushScheduled) {
+            flushScheduled = true;
+            connection.eventLoop().execute(flushTask);
+        }
+    }
+
+    private void runScheduledFlush() {
+        flushScheduled = false;
+        beginRound();
+        flush();
+    }
+
+    private void flush() {
+        codec.flush(ctx());
+    }
+
+    /** Called before every flush of the codec. Returns the connection's send window for {@link #afterFlush}. */
+    int beforeFlush() {
+        unflushedBytes = 0;
+        return connectionWindow();
+    }
+
+    void afterFlush(int windowBefore) {
+        if (connectionWindow() < windowBefore) {
+            enforcer.reset(); // clients send BDP pings throughout a response that takes many flushes
+        }
+        if (pingAcks.afterFlush(limiter.queuedBytes() > 0)) {
+            ctx().flush();
+        }
+        if (distributor.isExhausted() && !nextRoundScheduled) {
+            nextRoundScheduled = true;
+            connection.executeAfterPoll(nextRoundTask);
+        }
+    }
+
+    private void runNextRound() {
+        nextRoundScheduled = false;
+        beginRound();
+        flush();
+    }
+
+    /** Renews the write quota, unless it was exhausted and the event loop has yet to poll for I/O. */
+    private void beginRound() {
+        if (!nextRoundScheduled) {
+            distributor.beginRound();
+        }
+    }
+
+    /** The promise of a DATA write. It is its own listener, which saves an allocation per write. */
+    private final class DataPromise extends DefaultChannelPromise implements ChannelFutureListener {
+        private final ServerStream owner;
+        private final int bytes;
+
+        DataPromise(ServerStream owner, int bytes) {
+            super(connection.channel(), connection.eventLoop());
+            this.owner = owner;
+            this.bytes = bytes;
+            addListener(this);
+        }
+
+        @Override
+        public void operationComplete(ChannelFuture future) {
+            limiter.onSent(bytes);
+            owner.onSent(bytes);
+        }
+    }
+}

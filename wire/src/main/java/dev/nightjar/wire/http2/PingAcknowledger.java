@@ -1,0 +1,98 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire.http2;
+
+import io.netty.channel.EventLoop;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongConsumer;
+
+/**
+ * Acknowledges a client's pings, delaying those that only measure the connection. Not thread-safe; confined to the
+ * event loop.
+ *
+ * <p>gRPC clients estimate the bandwidth-delay product (BDP) to size their receive windows: they send a ping when data
+ * arrives, and another as soon as the previous one is acknowledged. While the window is not the bottleneck the result
+ * is useless, yet each round trip costs about as much as a small call. The acknowledgement is therefore delayed by up
+ * to {@link #MAX_DELAY_NANOS}. It is sent earlier if a flush leaves data queued, if {@link #MAX_SAMPLE_BYTES} were
+ * written in the meantime, or if another ping arrives. A ping on an idle connection is a keepalive and is acknowledged
+ * immediately.
+ */
+final class PingAcknowledger {
+    static final long MAX_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    /** A BDP ping follows the data that triggered it sooner than this, even across continents. */
+    static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** The clients' initial window. They take the bytes between ping and acknowledgement as the BDP sample. */
+    static final int MAX_SAMPLE_BYTES = 64 * 1024;
+
+    private final EventLoop eventLoop;
+    private final LongConsumer writeAck;
+    private final Runnable flush;
+    private final Runnable timerTask = this::onTimer;
+    private boolean timerScheduled;
+    private boolean ackPending;
+    private long pendingPayload;
+    private long sampleBytes;
+    private boolean writtenSinceFlush;
+    private boolean everWritten;
+    private long lastWriteNanos;
+
+    PingAcknowledger(EventLoop eventLoop, LongConsumer writeAck, Runnable flush) {
+        this.eventLoop = eventLoop;
+        this.writeAck = writeAck;
+        this.flush = flush;
+    }
+
+    /** Handles a ping; at most one is ever pending. Returns true if the caller must flush an acknowledgement. */
+    boolean onPing(long payload) {
+        if (ackPending || !everWritten || eventLoop.ticker().nanoTime() - lastWriteNanos >= IDLE_NANOS) {
+            writePendingAck();
+            writeAck.accept(payload);
+            return true;
+        }
+        ackPending = true;
+        pendingPayload = payload;
+        sampleBytes = 0;
+        if (!timerScheduled) {
+            timerScheduled = true;
+            var _ = eventLoop.schedule(timerTask, MAX_DELAY_NANOS, TimeUnit.NANOSECONDS);
+        }
+        return false;
+    }
+
+    /** Records a write of data, or of headers if {@code bytes} is 0. */
+    void onWrite(int bytes) {
+        writtenSinceFlush = true;
+        sampleBytes += bytes;
+    }
+
+    /** Called after each flush. Returns true if the caller must flush an acknowledgement. */
+    boolean afterFlush(boolean dataStillQueued) {
+        if (writtenSinceFlush) {
+            writtenSinceFlush = false;
+            everWritten = true;
+            lastWriteNanos = eventLoop.ticker().nanoTime();
+        }
+        return (dataStillQueued || sampleBytes >= MAX_SAMPLE_BYTES) && writePendingAck();
+    }
+
+    /** The timer is not restarted after an early acknowledgement, so the next delay may be shorter. */
+    private void onTimer() {
+        timerScheduled = false;
+        if (writePendingAck()) {
+            flush.run();
+        }
+    }
+
+    private boolean writePendingAck() {
+        if (!ackPending) {
+            return false;
+        }
+        ackPending = false;
+        writeAck.accept(pendingPayload);
+        return true;
+    }
+}

@@ -1,0 +1,188 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire.server;
+
+import dev.nightjar.wire.WireTls;
+import dev.nightjar.wire.grpc.GrpcRouter;
+import dev.nightjar.wire.http1.Http1ServerHandler;
+import dev.nightjar.wire.http2.Http2ServerHandler;
+import dev.nightjar.wire.server.WireServer.Encryption;
+import dev.nightjar.wire.transport.Connection;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.ByteToMessageDecoder;
+import io.netty.handler.ssl.AbstractSniHandler;
+import io.netty.handler.ssl.ApplicationProtocolNames;
+import io.netty.handler.ssl.ApplicationProtocolNegotiationHandler;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import io.netty.util.concurrent.Future;
+import java.io.IOException;
+import java.util.List;
+import java.util.Objects;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Detects the protocol of a new connection and replaces itself with the handlers for it. TLS is recognized by the first
+ * byte and then selects the HTTP version by ALPN. In plaintext, HTTP/2 is recognized by its preface, which starts
+ * differently from every HTTP/1.1 method. Not thread-safe; confined to the event loop.
+ */
+@SuppressWarnings("FutureReturnValueIgnored") // close cannot fail
+final class ProtocolNegotiator extends ByteToMessageDecoder {
+    private static final Logger LOG = LoggerFactory.getLogger(ProtocolNegotiator.class);
+
+    private static final int PREFACE_START = 'P' << 16 | 'R' << 8 | 'I';
+    private static final int PREFACE_START_BYTES = 3;
+    private static final byte TLS_HANDSHAKE_RECORD = 0x16;
+
+    /** Real ones have one or two kilobytes. */
+    private static final int MAX_CLIENT_HELLO_BYTES = 16 << 10;
+
+    /** Estimated memory of an {@code SSLEngine} with its buffers. */
+    private static final int TLS_BYTES = 48 << 10;
+
+    private final Connection connection;
+    private final GrpcRouter router;
+    private final Encryption encryption;
+    private final @Nullable WireTls tls;
+    private final PendingHandshakes pendingHandshakes;
+
+    ProtocolNegotiator(
+            Connection connection,
+            GrpcRouter router,
+            Encryption encryption,
+            @Nullable WireTls tls,
+            PendingHandshakes pendingHandshakes) {
+        this.connection = connection;
+        this.router = router;
+        this.encryption = encryption;
+        this.tls = tls;
+        this.pendingHandshakes = pendingHandshakes;
+    }
+
+    @Override
+    protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out) {
+        boolean isTls = in.getByte(in.readerIndex()) == TLS_HANDSHAKE_RECORD;
+        if (isTls && encryption == Encryption.NONE) {
+            in.skipBytes(in.readableBytes());
+            ctx.close();
+        } else if (isTls || encryption == Encryption.REQUIRED) {
+            // Not before the first byte, so that an idle connection is not charged for TLS.
+            new TlsNegotiator(Objects.requireNonNull(tls)).install();
+            ctx.pipeline().remove(this);
+        } else if (in.readableBytes() >= PREFACE_START_BYTES) {
+            installHttp(in.getUnsignedMedium(in.readerIndex()) == PREFACE_START);
+            ctx.pipeline().remove(this);
+        }
+    }
+
+    private void installHttp(boolean http2) {
+        pendingHandshakes.remove(connection.channel());
+        if (http2) {
+            connection.channel().pipeline().addLast(Http2ServerHandler.create(connection, router));
+        } else {
+            Http1ServerHandler.install(connection);
+        }
+    }
+
+    @Override
+    public void userEventTriggered(ChannelHandlerContext ctx, Object event) throws Exception {
+        if (event == Connection.Event.DRAIN) {
+            ctx.close();
+        } else {
+            super.userEventTriggered(ctx, event);
+        }
+    }
+
+    @Override
+    public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+        LOG.debug("I/O error on connection {}", ctx.channel(), cause);
+        ctx.close();
+    }
+
+    /** Runs the TLS handshake and installs the protocol that ALPN selects. */
+    private final class TlsNegotiator extends ApplicationProtocolNegotiationHandler {
+        private final WireTls tlsConfig;
+        private String serverName = "";
+        private boolean handshakeFailed;
+
+        TlsNegotiator(WireTls tlsConfig) {
+            super(ApplicationProtocolNames.HTTP_1_1);
+            this.tlsConfig = tlsConfig;
+        }
+
+        void install() {
+            if (connection.account().chargeConnection(TLS_BYTES)) {
+                connection
+                        .channel()
+                        .pipeline()
+                        .addLast(new ClientHelloHandler())
+                        .addLast(this);
+            } else {
+                connection.channel().close();
+            }
+        }
+
+        @Override
+        protected void configurePipeline(ChannelHandlerContext ctx, String protocol) {
+            installHttp(protocol.equals(ApplicationProtocolNames.HTTP_2));
+        }
+
+        @Override
+        public void userEventTriggered(ChannelHandlerContext ctx, Object event) throws Exception {
+            if (event == Connection.Event.DRAIN) {
+                ctx.close();
+            } else if (event instanceof SslHandshakeCompletionEvent completion && !completion.isSuccess()) {
+                onHandshakeFailure(ctx, completion.cause());
+            } else {
+                super.userEventTriggered(ctx, event);
+            }
+        }
+
+        private void onHandshakeFailure(ChannelHandlerContext ctx, Throwable cause) {
+            handshakeFailed = true;
+            if (cause instanceof IOException && !(cause instanceof SSLException)) {
+                LOG.debug("connection {} closed during the TLS handshake", ctx.channel(), cause);
+            } else {
+                tlsConfig.refused(connection.remoteAddress(), serverName, cause);
+            }
+            ctx.close();
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+            // A handshake failure has already been reported. Its exception must not be logged, because it may contain
+            // the bytes of a plaintext request, including credentials.
+            if (!handshakeFailed) {
+                LOG.debug("I/O error on connection {} during protocol negotiation", ctx.channel(), cause);
+            }
+            ctx.close();
+        }
+
+        /** Records the SNI host name, and allocates the {@code SSLEngine} only once the ClientHello is complete. */
+        private final class ClientHelloHandler extends AbstractSniHandler<SslHandler> {
+            ClientHelloHandler() {
+                super(MAX_CLIENT_HELLO_BYTES, 0); // PendingHandshakes enforces the timeout
+            }
+
+            @Override
+            protected Future<SslHandler> lookup(ChannelHandlerContext ctx, @Nullable String hostname) {
+                serverName = hostname == null ? "" : hostname;
+                SslHandler handler = tlsConfig.handler(ctx.alloc(), connection.remoteAddress());
+                handler.setHandshakeTimeoutMillis(0);
+                return ctx.executor().newSucceededFuture(handler);
+            }
+
+            @Override
+            protected void onLookupComplete(
+                    ChannelHandlerContext ctx, @Nullable String hostname, Future<SslHandler> handler) {
+                ctx.pipeline().replace(this, Connection.TLS_HANDLER, handler.getNow());
+            }
+        }
+    }
+}

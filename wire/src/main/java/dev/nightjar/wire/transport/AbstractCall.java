@@ -1,0 +1,83 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire.transport;
+
+import dev.nightjar.wire.CallConnection;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.EventLoop;
+import io.netty.util.Attribute;
+import io.netty.util.AttributeKey;
+import java.net.SocketAddress;
+import java.util.function.Supplier;
+import javax.net.ssl.SSLSession;
+import org.jspecify.annotations.Nullable;
+
+/** Base class of the calls on a network connection. Implements the methods that do not depend on the protocol. */
+public abstract class AbstractCall implements CallConnection {
+    private final Connection connection;
+
+    protected AbstractCall(Connection connection) {
+        this.connection = connection;
+    }
+
+    public final Connection connection() {
+        return connection;
+    }
+
+    @Override
+    public final EventLoop loop() {
+        return connection.eventLoop();
+    }
+
+    @Override
+    public final SocketAddress remoteAddress() {
+        return connection.remoteAddress();
+    }
+
+    @Override
+    public final @Nullable SSLSession tlsSession() {
+        return connection.tlsSession();
+    }
+
+    @Override
+    public final boolean isAuthenticated() {
+        return connection.account().isAuthenticated();
+    }
+
+    @Override
+    public final void markAuthenticated() {
+        connection.account().markAuthenticated();
+    }
+
+    @Override
+    public final <T> T ofConnection(AttributeKey<T> key, Supplier<T> factory) {
+        Attribute<T> attribute = connection.channel().attr(key);
+        T value = attribute.get();
+        if (value == null) {
+            value = factory.get();
+            attribute.set(value);
+        }
+        return value;
+    }
+
+    @Override
+    public final ByteBuf buffer(int initialCapacity) {
+        return connection.channel().alloc().directBuffer(initialCapacity);
+    }
+
+    @Override
+    public final boolean hasMemoryFor(long bytes) {
+        return connection
+                .config()
+                .tuning()
+                .responses()
+                .hasMemoryFor(connection.channel().alloc(), bytes);
+    }
+
+    @Override
+    public final boolean prefersParts() {
+        return connection.config().backlog().isOverBudget();
+    }
+}

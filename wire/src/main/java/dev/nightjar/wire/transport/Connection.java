@@ -1,0 +1,75 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire.transport;
+
+import dev.nightjar.wire.RequestBudget;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandler;
+import io.netty.channel.EventLoop;
+import io.netty.channel.unix.DomainSocketAddress;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.util.concurrent.Future;
+import java.net.SocketAddress;
+import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLSession;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An accepted connection, independent of its protocol: the channel, the configuration of its port, and its account in
+ * the {@link RequestBudget}. Not thread-safe; confined to the channel's event loop.
+ */
+public record Connection(Channel channel, PortConfig config, RequestBudget.Account account) {
+    /** The pipeline name of the TLS handler. Looking it up by type would load the TLS classes on a plaintext port. */
+    public static final String TLS_HANDLER = "tls";
+
+    /** The client of a Unix domain socket has no address. */
+    private static final SocketAddress UNNAMED = new DomainSocketAddress("");
+
+    /** User events that the server fires into the pipeline. */
+    public enum Event {
+        /** The server is shutting down; the connection should close once its calls have ended. */
+        DRAIN,
+        /** The {@link RequestBudget} has evicted the connection; it is closed right after this event. */
+        EVICT
+    }
+
+    /** Wraps a new channel and opens its account, which is closed together with the channel. */
+    public static Connection open(Channel channel, PortConfig config) {
+        RequestBudget.Account account = config.budget().open(channel.eventLoop(), remoteAddress(channel), () -> {
+            channel.pipeline().fireUserEventTriggered(Event.EVICT);
+            var _ = channel.close();
+        });
+        var _ = channel.closeFuture().addListener(_ -> account.close());
+        return new Connection(channel, config, account);
+    }
+
+    public EventLoop eventLoop() {
+        return channel.eventLoop();
+    }
+
+    public SocketAddress remoteAddress() {
+        return remoteAddress(channel);
+    }
+
+    private static SocketAddress remoteAddress(Channel channel) {
+        @Nullable SocketAddress address = channel.remoteAddress();
+        return address == null ? UNNAMED : address;
+    }
+
+    /** Returns the TLS session, or null on a plaintext connection. */
+    public @Nullable SSLSession tlsSession() {
+        ChannelHandler tls = channel.pipeline().get(TLS_HANDLER);
+        return tls == null ? null : ((SslHandler) tls).engine().getSession();
+    }
+
+    /** Runs a task after the event loop has polled for I/O; {@code execute} could run it before. */
+    public void executeAfterPoll(Runnable task) {
+        var _ = schedule(task, 0);
+    }
+
+    public Future<?> schedule(Runnable task, long delayNanos) {
+        return eventLoop().schedule(task, delayNanos, TimeUnit.NANOSECONDS);
+    }
+}

@@ -1,0 +1,59 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire.transport;
+
+import dev.nightjar.wire.HttpHandler;
+import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.WireLimits;
+import dev.nightjar.wire.WireObserver;
+import io.netty.util.internal.PlatformDependent;
+import java.time.Duration;
+
+/**
+ * The configuration and the budgets that all connections of a port share.
+ *
+ * @param http serves the requests that are not gRPC
+ */
+public record PortConfig(
+        HttpHandler http,
+        WireLimits limits,
+        WireObserver observer,
+        Tuning tuning,
+        ResponseLimiter.Backlog backlog,
+        RequestBudget budget) {
+
+    /**
+     * Protective limits that have no flag. Tests lower them in order to reach them.
+     *
+     * @param handshakeTimeout how long a client may take to send its first bytes and complete the TLS handshake
+     * @param maxPendingHandshakes the maximum number of connections in that stage, on all event loops together
+     * @param headerTimeout how long a client may take to complete the HTTP/2 preface, to send an HTTP/1.1 request, or
+     *     to start the next one
+     * @param maxRstFrames the number of RST_STREAM frames that a client may send or provoke in 30 seconds
+     */
+    public record Tuning(
+            Duration handshakeTimeout,
+            int maxPendingHandshakes,
+            Duration headerTimeout,
+            ResponseLimiter.Limits responses,
+            int maxRstFrames) {
+        /** Matches etcd. */
+        private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(10);
+
+        /** A handshake in progress takes about 50 KiB, so 200 MiB in the worst case. */
+        private static final int MAX_PENDING_HANDSHAKES = 4096;
+
+        /** Matches etcd. */
+        private static final Duration HEADER_TIMEOUT = Duration.ofMinutes(5);
+
+        /** Permits clients that cancel many short watches; a rapid reset attack sends thousands per second. */
+        private static final int MAX_RST_FRAMES = 50_000;
+
+        public static Tuning defaults() {
+            var responses = ResponseLimiter.Limits.of(PlatformDependent.maxDirectMemory());
+            return new Tuning(HANDSHAKE_TIMEOUT, MAX_PENDING_HANDSHAKES, HEADER_TIMEOUT, responses, MAX_RST_FRAMES);
+        }
+    }
+}

@@ -1,0 +1,168 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire.http1;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.wire.HttpCall;
+import dev.nightjar.wire.HttpExchange;
+import dev.nightjar.wire.server.TestServer;
+import dev.nightjar.wire.testing.LeakCheck;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.WebSocket;
+import java.net.http.WebSocketHandshakeException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.Map;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/** Tests WebSocket calls with the JDK client. */
+@ExtendWith(LeakCheck.class)
+class WebSocketTest {
+
+    private final LinkedBlockingQueue<String> received = new LinkedBlockingQueue<>();
+    private final LinkedBlockingQueue<String> serverEvents = new LinkedBlockingQueue<>();
+    private final TestServer port = TestServer.open(builder -> builder.http(this::handle));
+    private final HttpClient client = HttpClient.newHttpClient();
+
+    @AfterEach
+    void close() throws Exception {
+        client.shutdownNow();
+        port.close();
+    }
+
+    private void handle(HttpExchange exchange) {
+        if (exchange.wantsWebSocket() && exchange.path().equals("/echo")) {
+            exchange.open(Echo::new);
+        } else {
+            exchange.respond(404, "text/plain", new byte[0], Map.of());
+        }
+    }
+
+    /** Echoes each message, and ends the call on "bye". */
+    private final class Echo implements HttpCall.Listener {
+        private final HttpCall call;
+
+        Echo(HttpCall call) {
+            this.call = call;
+            call.read();
+        }
+
+        @Override
+        public void onBody(ByteBuf content) {
+            String text = content.toString(StandardCharsets.UTF_8);
+            call.send(Unpooled.wrappedBuffer(ByteBufUtil.getBytes(content)));
+            if (text.equals("bye")) {
+                call.end();
+            } else {
+                call.read();
+            }
+        }
+
+        @Override
+        public void onEnd() {}
+
+        @Override
+        public void onInputFailed(Status status) {}
+
+        @Override
+        public void onClosed() {
+            serverEvents.add("closed");
+        }
+
+        @Override
+        public void onWritable() {}
+    }
+
+    /** Records complete messages and control frames. */
+    private final class RecordingListener implements WebSocket.Listener {
+        private final StringBuilder message = new StringBuilder();
+
+        @Override
+        public @Nullable CompletionStage<?> onText(WebSocket socket, CharSequence text, boolean last) {
+            message.append(text);
+            if (last) {
+                received.add(message.toString());
+                message.setLength(0);
+            }
+            socket.request(1);
+            return null;
+        }
+
+        @Override
+        public @Nullable CompletionStage<?> onPong(WebSocket socket, ByteBuffer message) {
+            received.add("pong");
+            socket.request(1);
+            return null;
+        }
+
+        @Override
+        public @Nullable CompletionStage<?> onClose(WebSocket socket, int code, String reason) {
+            received.add("closed " + code);
+            return null;
+        }
+    }
+
+    private WebSocket connect(String path) throws Exception {
+        return client.newWebSocketBuilder()
+                .subprotocols("first", "second")
+                .buildAsync(URI.create("ws://127.0.0.1:" + port.address().getPort() + path), new RecordingListener())
+                .get(60, TimeUnit.SECONDS);
+    }
+
+    private @Nullable String received() throws InterruptedException {
+        return received.poll(60, TimeUnit.SECONDS);
+    }
+
+    @Test
+    void each_response_line_is_one_message() throws Exception {
+        WebSocket socket = connect("/echo");
+        assertThat(socket.getSubprotocol()).isEqualTo("first");
+        socket.sendText("one\ntwo\nthr", true).get(60, TimeUnit.SECONDS);
+        assertThat(received()).isEqualTo("one");
+        assertThat(received()).isEqualTo("two");
+        socket.sendText("ee\n", true).get(60, TimeUnit.SECONDS);
+        assertThat(received()).isEqualTo("three");
+        socket.sendPing(ByteBuffer.allocate(1)).get(60, TimeUnit.SECONDS);
+        assertThat(received()).isEqualTo("pong");
+        String large = "x".repeat(1_000_000);
+        socket.sendText(large + "\n", true).get(60, TimeUnit.SECONDS);
+        assertThat(received()).isEqualTo(large);
+        socket.sendText("bye", true).get(60, TimeUnit.SECONDS);
+        assertThat(received()).as("the last line needs no line break").isEqualTo("bye");
+        assertThat(received()).isEqualTo("closed 1000");
+    }
+
+    @Test
+    void disconnect_notifies_the_listener() throws Exception {
+        connect("/echo").sendClose(WebSocket.NORMAL_CLOSURE, "").get(60, TimeUnit.SECONDS);
+        assertThat(serverEvents.poll(60, TimeUnit.SECONDS)).isEqualTo("closed");
+        assertThat(received()).isEqualTo("closed 1000");
+        connect("/echo").abort();
+        assertThat(serverEvents.poll(60, TimeUnit.SECONDS)).isEqualTo("closed");
+    }
+
+    @Test
+    void handler_can_respond_instead_of_upgrading() {
+        assertThatThrownBy(() -> connect("/elsewhere"))
+                .cause()
+                .isInstanceOfSatisfying(
+                        WebSocketHandshakeException.class,
+                        failure ->
+                                assertThat(failure.getResponse().statusCode()).isEqualTo(404));
+    }
+}

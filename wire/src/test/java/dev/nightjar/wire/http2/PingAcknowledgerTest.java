@@ -1,0 +1,175 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire.http2;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.wire.RequestBudget;
+import dev.nightjar.wire.WireLimits;
+import dev.nightjar.wire.WireObserver;
+import dev.nightjar.wire.grpc.GrpcRouter;
+import dev.nightjar.wire.testing.Bytes;
+import dev.nightjar.wire.testing.EchoHandlers;
+import dev.nightjar.wire.testing.H2Client;
+import dev.nightjar.wire.transport.Connection;
+import dev.nightjar.wire.transport.PortConfig;
+import dev.nightjar.wire.transport.ResponseLimiter;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.embedded.EmbeddedChannel;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Uses an embedded channel with a manual clock. */
+class PingAcknowledgerTest {
+
+    private static final int INITIAL_WINDOW = 4;
+
+    private final ByteArrayOutputStream toServer = new ByteArrayOutputStream();
+    private final H2Client.FrameWriter client = new H2Client.FrameWriter(toServer);
+    private final EmbeddedChannel channel = new EmbeddedChannel();
+
+    @BeforeEach
+    void connect() throws IOException {
+        channel.freezeTime();
+        var config = new PortConfig(
+                exchange -> {},
+                WireLimits.defaults(),
+                new WireObserver() {},
+                PortConfig.Tuning.defaults(),
+                new ResponseLimiter.Backlog(1 << 20, Long.MAX_VALUE),
+                RequestBudget.ofHeap(1 << 20));
+        var router = new GrpcRouter(Map.of("test.Echo/Unary", new EchoHandlers()::unary));
+        channel.pipeline().addLast(Http2ServerHandler.create(Connection.open(channel, config), router));
+        client.sendPreface(INITIAL_WINDOW, 1000);
+        exchange();
+    }
+
+    @AfterEach
+    void close() {
+        channel.finishAndReleaseAll();
+    }
+
+    @Test
+    void ping_on_an_idle_connection_is_acknowledged_immediately() throws IOException {
+        ping(7);
+        assertThat(exchange()).containsExactly("pong 7");
+        call(1, "x");
+        assertThat(exchange()).containsExactly("headers", "data", "headers");
+        channel.advanceTimeBy(PingAcknowledger.IDLE_NANOS - 1, TimeUnit.NANOSECONDS);
+        ping(8);
+        assertThat(exchange()).isEmpty();
+        channel.advanceTimeBy(PingAcknowledger.MAX_DELAY_NANOS, TimeUnit.NANOSECONDS);
+        assertThat(exchange()).containsExactly("pong 8");
+        ping(9);
+        assertThat(exchange()).containsExactly("pong 9");
+    }
+
+    @Test
+    void ack_is_delayed_while_only_small_responses_are_sent() throws IOException {
+        call(1, "x");
+        exchange();
+        ping(7);
+        assertThat(exchange()).isEmpty();
+        call(3, "x");
+        assertThat(exchange()).containsExactly("headers", "data", "headers");
+        channel.advanceTimeBy(PingAcknowledger.MAX_DELAY_NANOS - 1, TimeUnit.NANOSECONDS);
+        assertThat(exchange()).isEmpty();
+        channel.advanceTimeBy(1, TimeUnit.NANOSECONDS);
+        assertThat(exchange()).containsExactly("pong 7");
+    }
+
+    @Test
+    void ack_is_sent_when_the_sample_limit_is_reached() throws IOException {
+        client.frame(
+                H2Client.WINDOW_UPDATE,
+                0,
+                0,
+                ByteBuffer.allocate(4).putInt(1 << 20).array());
+        call(1, "x");
+        exchange();
+        ping(7);
+        int responses = 0;
+        for (List<String> frames = exchange(); !frames.contains("pong 7"); frames = exchange()) {
+            responses++;
+            call(1 + 2 * responses, "x".repeat(895));
+        }
+        assertThat(responses).isEqualTo(PingAcknowledger.MAX_SAMPLE_BYTES / 900 + 1);
+    }
+
+    @Test
+    void ack_is_sent_when_a_response_exceeds_the_window() throws IOException {
+        call(1, "x");
+        exchange();
+        ping(7);
+        assertThat(exchange()).isEmpty();
+        call(3, "x".repeat(2000));
+        assertThat(exchange()).containsExactly("headers", "data", "pong 7");
+    }
+
+    @Test
+    void at_most_one_ack_is_pending() throws IOException {
+        call(1, "x");
+        exchange();
+        ping(7);
+        ping(8);
+        assertThat(exchange()).containsExactly("pong 7", "pong 8");
+    }
+
+    @Test
+    void ping_is_acknowledged_immediately_while_data_is_queued() throws IOException {
+        call(1, "x".repeat(2000));
+        assertThat(exchange()).containsExactly("headers", "data");
+        ping(7);
+        assertThat(exchange()).containsExactly("pong 7");
+    }
+
+    private void ping(long data) throws IOException {
+        client.frame(H2Client.PING, 0, 0, ByteBuffer.allocate(8).putLong(data).array());
+    }
+
+    private void call(int stream, String message) throws IOException {
+        client.headers(stream, H2Client.grpc("/test.Echo/Unary"), false);
+        client.frame(H2Client.DATA, H2Client.END_STREAM, stream, Bytes.framed(Bytes.of(message)));
+    }
+
+    /** Delivers the client's output in one read, and returns a description of each frame sent back. */
+    private List<String> exchange() {
+        if (toServer.size() > 0) {
+            channel.writeInbound(Unpooled.wrappedBuffer(toServer.toByteArray()));
+            toServer.reset();
+        }
+        channel.runPendingTasks();
+        ByteBuf all = Unpooled.buffer();
+        for (ByteBuf part = channel.readOutbound(); part != null; part = channel.readOutbound()) {
+            all.writeBytes(part);
+            part.release();
+        }
+        List<String> frames = new ArrayList<>();
+        while (all.isReadable()) {
+            int length = all.readUnsignedMedium();
+            int type = all.readUnsignedByte();
+            int flags = all.readUnsignedByte();
+            int stream = all.readInt();
+            ByteBuf payload = all.readSlice(length);
+            frames.add(
+                    switch (type) {
+                        case H2Client.PING -> (flags == H2Client.ACK ? "pong " : "ping ") + payload.readLong();
+                        case H2Client.HEADERS -> "headers";
+                        case H2Client.DATA -> "data";
+                        default -> "frame " + type + " on " + stream;
+                    });
+        }
+        return frames;
+    }
+}

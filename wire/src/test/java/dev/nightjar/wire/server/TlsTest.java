@@ -1,0 +1,374 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.classic.spi.ThrowableProxyUtil;
+import ch.qos.logback.core.read.ListAppender;
+import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.WireTls;
+import dev.nightjar.wire.server.WireServer.Encryption;
+import dev.nightjar.wire.testing.Bytes;
+import dev.nightjar.wire.testing.EchoHandlers;
+import dev.nightjar.wire.testing.LeakCheck;
+import dev.nightjar.wire.testing.Limits;
+import dev.nightjar.wire.testing.Tunings;
+import io.grpc.CallOptions;
+import io.grpc.MethodDescriptor;
+import io.grpc.StatusRuntimeException;
+import io.grpc.netty.GrpcSslContexts;
+import io.grpc.stub.ClientCalls;
+import io.netty.handler.codec.http2.DefaultHttp2Headers;
+import io.netty.handler.ssl.ClientAuth;
+import io.netty.handler.ssl.NotSslRecordException;
+import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslContextBuilder;
+import io.netty.handler.ssl.SslProvider;
+import io.netty.handler.ssl.SupportedCipherSuiteFilter;
+import io.netty.pkitesting.CertificateBuilder;
+import io.netty.pkitesting.X509Bundle;
+import java.io.IOException;
+import java.net.Socket;
+import java.net.SocketAddress;
+import java.net.SocketException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.ByteBuffer;
+import java.security.KeyStore;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLSession;
+import javax.net.ssl.TrustManagerFactory;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.slf4j.LoggerFactory;
+
+/** Tests TLS handshakes, ALPN and certificate rotation. */
+@ExtendWith(LeakCheck.class)
+class TlsTest {
+
+    private volatile X509Bundle certificate = selfSigned("localhost");
+
+    private static X509Bundle selfSigned(String name) {
+        try {
+            return new CertificateBuilder()
+                    .subject("CN=" + name)
+                    .addSanDnsName("localhost")
+                    .addSanIpAddress("127.0.0.1")
+                    .setIsCertificateAuthority(true)
+                    .ecp256()
+                    .buildSelfSigned();
+        } catch (Exception e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    private SslContext serverContext() {
+        return serverContext(SslContext.defaultServerProvider());
+    }
+
+    private SslContext serverContext(SslProvider provider) {
+        try {
+            return SslContextBuilder.forServer(certificate.getKeyPair().getPrivate(), certificate.getCertificatePath())
+                    .sslProvider(provider)
+                    .applicationProtocolConfig(WireTls.alpn())
+                    .ciphers(WireTls.ciphers(), SupportedCipherSuiteFilter.INSTANCE)
+                    .build();
+        } catch (IOException e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    private static SSLContext jdkTrusting(X509Certificate certificate) throws Exception {
+        var store = KeyStore.getInstance(KeyStore.getDefaultType());
+        store.load(null, null);
+        store.setCertificateEntry("server", certificate);
+        var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+        trust.init(store);
+        var context = SSLContext.getInstance("TLS");
+        context.init(null, trust.getTrustManagers(), null);
+        return context;
+    }
+
+    private static void assertGrpcWorks(TestServer port, X509Bundle trusted) throws Exception {
+        SslContext client = GrpcSslContexts.forClient()
+                .trustManager(trusted.getCertificate())
+                .build();
+        var channel = port.channel(builder -> builder.useTransportSecurity().sslContext(client));
+        byte[] response = ClientCalls.blockingUnaryCall(
+                channel, Bytes.UNARY, CallOptions.DEFAULT.withDeadlineAfter(60, TimeUnit.SECONDS), new byte[300_000]);
+        assertThat(response).hasSize(300_000);
+    }
+
+    @Test
+    void grpc_http1_and_http2_share_a_tls_port() throws Exception {
+        try (var port = TestServer.open(
+                Encryption.REQUIRED,
+                this::serverContext,
+                builder -> builder.http(exchange -> {
+                    SSLSession session = Objects.requireNonNull(exchange.tlsSession());
+                    exchange.respond(200, "text/plain", Bytes.of(session.getProtocol()), Map.of());
+                }))) {
+            assertGrpcWorks(port, certificate);
+            for (HttpClient.Version version : HttpClient.Version.values()) {
+                if (version == HttpClient.Version.HTTP_1_1 || version == HttpClient.Version.HTTP_2) {
+                    try (var client = HttpClient.newBuilder()
+                            .version(version)
+                            .sslContext(jdkTrusting(certificate.getCertificate()))
+                            .build()) {
+                        var request = HttpRequest.newBuilder(URI.create(
+                                        "https://localhost:" + port.address().getPort() + "/"))
+                                .build();
+                        HttpResponse<String> response = client.send(request, HttpResponse.BodyHandlers.ofString());
+                        assertThat(response.version()).isEqualTo(version);
+                        assertThat(response.body()).isEqualTo("TLSv1.3");
+                    }
+                }
+            }
+        }
+    }
+
+    @Test
+    void rotated_certificate_applies_to_the_next_connection() throws Exception {
+        try (var port = TestServer.open(Encryption.REQUIRED, this::serverContext, builder -> builder)) {
+            assertGrpcWorks(port, certificate);
+            X509Bundle old = certificate;
+            certificate = selfSigned("renewed");
+            assertGrpcWorks(port, certificate);
+            assertThatThrownBy(() -> assertGrpcWorks(port, old)).isInstanceOf(StatusRuntimeException.class);
+        }
+    }
+
+    @Test
+    void client_certificate_is_visible_to_handlers() throws Exception {
+        X509Bundle clientCertificate = selfSigned("alice");
+        var names = new LinkedBlockingQueue<String>();
+        try (var port = TestServer.open(
+                Encryption.REQUIRED,
+                () -> mutual(clientCertificate),
+                builder -> builder.raw("test.Echo/Identify", (call, headers) -> {
+                    names.add(name(call.tlsSession()));
+                    return echo(call);
+                }))) {
+            SslContext client = GrpcSslContexts.forClient()
+                    .trustManager(certificate.getCertificate())
+                    .keyManager(clientCertificate.getKeyPair().getPrivate(), clientCertificate.getCertificatePath())
+                    .build();
+            var channel = port.channel(b -> b.useTransportSecurity().sslContext(client));
+            ClientCalls.blockingUnaryCall(
+                    channel,
+                    Bytes.method("Identify", MethodDescriptor.MethodType.UNARY),
+                    CallOptions.DEFAULT.withDeadlineAfter(60, TimeUnit.SECONDS),
+                    new byte[1]);
+            assertThat(names.poll(60, TimeUnit.SECONDS)).isEqualTo("CN=alice");
+        }
+    }
+
+    private static RawCall.Listener echo(RawCall call) {
+        return new EchoHandlers().unary(call, new DefaultHttp2Headers());
+    }
+
+    private static String name(@Nullable SSLSession session) {
+        try {
+            return ((X509Certificate) Objects.requireNonNull(session).getPeerCertificates()[0])
+                    .getSubjectX500Principal()
+                    .getName();
+        } catch (IOException e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    private SslContext mutual(X509Bundle client) {
+        try {
+            return SslContextBuilder.forServer(certificate.getKeyPair().getPrivate(), certificate.getCertificatePath())
+                    .applicationProtocolConfig(WireTls.alpn())
+                    .clientAuth(ClientAuth.REQUIRE)
+                    .trustManager(client.getCertificate())
+                    .build();
+        } catch (IOException e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    /** Serves the current certificate and records handshake failures. */
+    private final class RecordingTls implements WireTls {
+        final LinkedBlockingQueue<Throwable> refused = new LinkedBlockingQueue<>();
+
+        @Override
+        public SslContext context() {
+            return serverContext();
+        }
+
+        @Override
+        public void refused(SocketAddress client, String serverName, Throwable cause) {
+            refused.add(cause);
+        }
+
+        Throwable next() throws InterruptedException {
+            return Objects.requireNonNull(refused.poll(60, TimeUnit.SECONDS));
+        }
+    }
+
+    private static void readToEnd(Socket socket) throws IOException {
+        socket.setSoTimeout(60_000);
+        try {
+            while (socket.getInputStream().read() >= 0) {
+                // discard
+            }
+        } catch (SocketException e) {
+            assertThat(e).hasMessageContaining("reset");
+        }
+    }
+
+    private static Socket connect(TestServer port) throws IOException {
+        return new Socket(port.address().getAddress(), port.address().getPort());
+    }
+
+    @Test
+    void plaintext_client_is_rejected_without_affecting_others() throws Exception {
+        var tls = new RecordingTls();
+        try (var port = TestServer.open(Encryption.REQUIRED, tls, builder -> builder);
+                var socket = connect(port)) {
+            socket.getOutputStream().write(Bytes.of("GET / HTTP/1.1\r\nhost: x\r\n\r\n"));
+            readToEnd(socket);
+            assertThat(tls.next()).isInstanceOf(NotSslRecordException.class);
+            assertGrpcWorks(port, certificate);
+        }
+    }
+
+    /** With the JDK provider, which some key types require, Netty's exception contains a hex dump of the input. */
+    @Test
+    void plaintext_request_is_not_logged() throws Exception {
+        var logger = (Logger) LoggerFactory.getLogger("dev.nightjar.wire");
+        var lines = new ListAppender<ILoggingEvent>();
+        lines.start();
+        logger.addAppender(lines);
+        logger.setLevel(Level.DEBUG);
+        try (var port = TestServer.open(Encryption.REQUIRED, () -> serverContext(SslProvider.JDK), builder -> builder);
+                var socket = connect(port)) {
+            socket.getOutputStream().write(Bytes.of("GET / HTTP/1.1\r\nauthorization: secret\r\n\r\n"));
+            readToEnd(socket);
+        } finally {
+            logger.setLevel(null);
+            logger.detachAppender(lines);
+        }
+        String secret = HexFormat.of().formatHex(Bytes.of("secret"));
+        assertThat(lines.list)
+                .noneMatch(line ->
+                        ThrowableProxyUtil.asString(line.getThrowableProxy()).contains(secret));
+    }
+
+    @Test
+    void tls_client_on_a_plaintext_port_is_closed_immediately() throws Exception {
+        try (var port = TestServer.open();
+                var socket = connect(port)) {
+            socket.getOutputStream().write(truncatedClientHello());
+            readToEnd(socket);
+        }
+    }
+
+    @Test
+    void disconnect_during_the_handshake_is_not_reported_as_a_failure() throws Exception {
+        var tls = new RecordingTls();
+        try (var port = TestServer.open(Encryption.REQUIRED, tls, builder -> builder)) {
+            try (var socket = connect(port)) {
+                socket.getOutputStream().write(truncatedClientHello());
+            }
+            try (var socket = connect(port)) {
+                socket.getOutputStream().write(Bytes.of("hello"));
+                readToEnd(socket);
+            }
+            assertThat(tls.next()).isInstanceOf(NotSslRecordException.class);
+        }
+    }
+
+    @Test
+    void optional_encryption_accepts_plaintext_and_tls() throws Exception {
+        try (var port = TestServer.open(Encryption.OPTIONAL, this::serverContext, builder -> builder)) {
+            assertGrpcWorks(port, certificate);
+            byte[] response = ClientCalls.blockingUnaryCall(
+                    port.channel(),
+                    Bytes.UNARY,
+                    CallOptions.DEFAULT.withDeadlineAfter(60, TimeUnit.SECONDS),
+                    new byte[10]);
+            assertThat(response).hasSize(10);
+        }
+    }
+
+    /** Returns a truncated ClientHello. */
+    private static byte[] truncatedClientHello() {
+        return new byte[] {0x16, 3, 1, 2, 0, 1, 0, 1, (byte) 0xfc, 3, 3};
+    }
+
+    /** Returns a complete ClientHello. */
+    private static byte[] clientHello() throws Exception {
+        SSLEngine engine = SSLContext.getDefault().createSSLEngine();
+        engine.setUseClientMode(true);
+        ByteBuffer message = ByteBuffer.allocate(engine.getSession().getPacketBufferSize());
+        engine.wrap(ByteBuffer.allocate(0), message);
+        return Arrays.copyOf(message.array(), message.position());
+    }
+
+    @Test
+    void thousands_of_stalled_handshakes_do_not_lock_out_other_clients() throws Exception {
+        var sockets = new ArrayList<Socket>();
+        byte[] clientHello = clientHello();
+        SslContext context = serverContext();
+        try (var port = TestServer.open(
+                Encryption.OPTIONAL,
+                () -> context,
+                builder -> builder.limits(Limits.with(limits -> limits.maxConnections(500))))) {
+            for (int i = 0; i < 3000; i++) {
+                Socket socket = connect(port);
+                sockets.add(socket);
+                if (i % 3 > 0) {
+                    socket.getOutputStream().write(i % 3 == 1 ? truncatedClientHello() : clientHello);
+                }
+                if (i % 1000 == 999) {
+                    assertGrpcWorks(port, certificate);
+                }
+            }
+            readToEnd(sockets.getFirst());
+        } finally {
+            for (Socket socket : sockets) {
+                socket.close();
+            }
+        }
+    }
+
+    @Test
+    void handshake_timeout_closes_only_connections_without_a_protocol() throws Exception {
+        var tuning = Tunings.handshakes(Duration.ofMillis(500), 100);
+        try (var port = TestServer.open(Encryption.OPTIONAL, this::serverContext, builder -> builder.tuning(tuning));
+                var established = connect(port);
+                var silent = connect(port);
+                var halfway = connect(port)) {
+            established.getOutputStream().write(Bytes.of("GET / HT"));
+            halfway.getOutputStream().write(truncatedClientHello());
+            readToEnd(silent);
+            readToEnd(halfway);
+            established.getOutputStream().write(Bytes.of("TP/1.1\r\nhost: x\r\n\r\n"));
+            established.setSoTimeout(60_000);
+            assertThat(established.getInputStream().read()).isEqualTo('H');
+        }
+    }
+}

@@ -1,0 +1,234 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire.testing;
+
+import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.server.WireServer;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import io.netty.handler.codec.http2.Http2Headers;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+
+/** Raw handlers that implement the {@code test.Echo} service. */
+public final class EchoHandlers {
+
+    /** The statuses that the handlers received in {@code onCancel}. */
+    public final LinkedBlockingQueue<Status> cancels = new LinkedBlockingQueue<>();
+
+    /** Started calls that a test may inspect or finish. */
+    public final LinkedBlockingQueue<RawCall> calls = new LinkedBlockingQueue<>();
+
+    public final List<String> events = new CopyOnWriteArrayList<>();
+
+    /** Registers all methods. */
+    public WireServer.Builder addTo(WireServer.Builder builder) {
+        return builder.raw("test.Echo/Unary", this::unary)
+                .raw("test.Echo/Collect", this::collect)
+                .raw("test.Echo/Repeat", this::repeat)
+                .raw("test.Echo/Bidi", this::bidi)
+                .raw("test.Echo/Linger", this::linger)
+                .raw("test.Echo/Fail", this::fail)
+                .raw("test.Echo/Throw", this::throwing)
+                .raw("test.Echo/Hang", this::hang)
+                .raw("test.Echo/Paused", this::paused)
+                .raw("test.Echo/Flood", this::flood);
+    }
+
+    public static void send(RawCall call, byte[] message) {
+        call.send(call.buffer(5 + message.length)
+                .writeByte(0)
+                .writeInt(message.length)
+                .writeBytes(message));
+    }
+
+    public abstract static class ListenerAdapter implements RawCall.Listener {
+        @Override
+        public void onMessage(ByteBuf message) {}
+
+        @Override
+        public void onHalfClose() {}
+
+        @Override
+        public void onCancel(Status status) {}
+    }
+
+    /** Echoes the request. */
+    public RawCall.Listener unary(RawCall call, Http2Headers headers) {
+        return new ListenerAdapter() {
+            @Override
+            public void onMessage(ByteBuf message) {
+                send(call, Bytes.of(message));
+                call.finish(Status.OK, new Metadata());
+            }
+        };
+    }
+
+    /** Responds to a client stream with its message count and total size. */
+    public RawCall.Listener collect(RawCall call, Http2Headers headers) {
+        return new ListenerAdapter() {
+            private int count;
+            private long bytes;
+
+            @Override
+            public void onMessage(ByteBuf message) {
+                count++;
+                bytes += message.readableBytes();
+            }
+
+            @Override
+            public void onHalfClose() {
+                send(call, Bytes.of(count + " " + bytes));
+                call.finish(Status.OK, new Metadata());
+            }
+        };
+    }
+
+    /** Like {@link #collect}, but with delivery paused until the test resumes it. */
+    public RawCall.Listener paused(RawCall call, Http2Headers headers) {
+        call.read(false);
+        calls.add(call);
+        return collect(call, headers);
+    }
+
+    /** Sends one message of the requested size regardless of writability, and leaves the call open. */
+    public RawCall.Listener flood(RawCall call, Http2Headers headers) {
+        calls.add(call);
+        return new ListenerAdapter() {
+            @Override
+            public void onMessage(ByteBuf message) {
+                send(call, new byte[Integer.parseInt(Bytes.text(Bytes.of(message)))]);
+            }
+
+            @Override
+            public void onCancel(Status status) {
+                cancels.add(status);
+            }
+        };
+    }
+
+    /** Responds to "count size" with that many messages, respecting writability. */
+    public RawCall.Listener repeat(RawCall call, Http2Headers headers) {
+        calls.add(call);
+        return new ListenerAdapter() {
+            private int remaining;
+            private int size;
+
+            @Override
+            public void onMessage(ByteBuf message) {
+                String[] words = Bytes.text(Bytes.of(message)).split(" ", 2);
+                remaining = Integer.parseInt(words[0]);
+                size = Integer.parseInt(words[1]);
+                onWritable();
+            }
+
+            @Override
+            public void onWritable() {
+                while (remaining > 0 && call.isWritable()) {
+                    remaining--;
+                    byte[] message = new byte[size];
+                    byte[] label = Bytes.of(Integer.toString(remaining));
+                    System.arraycopy(label, 0, message, 0, Math.min(size, label.length));
+                    send(call, message);
+                }
+                if (remaining == 0) {
+                    call.finish(Status.OK, new Metadata());
+                }
+            }
+        };
+    }
+
+    /** Echoes each message and finishes on half-close. */
+    public RawCall.Listener bidi(RawCall call, Http2Headers headers) {
+        return new ListenerAdapter() {
+            @Override
+            public void onMessage(ByteBuf message) {
+                send(call, Bytes.of(message));
+            }
+
+            @Override
+            public void onHalfClose() {
+                call.finish(Status.OK, new Metadata());
+            }
+        };
+    }
+
+    /** Like {@link #bidi}, but sends three more messages after the half-close, each in a separate task. */
+    public RawCall.Listener linger(RawCall call, Http2Headers headers) {
+        return new ListenerAdapter() {
+            private int extraMessages;
+
+            @Override
+            public void onMessage(ByteBuf message) {
+                send(call, Bytes.of(message));
+            }
+
+            @Override
+            public void onHalfClose() {
+                call.loop().execute(this::sendExtra);
+            }
+
+            private void sendExtra() {
+                if (extraMessages == 3) {
+                    call.finish(Status.OK, new Metadata());
+                    return;
+                }
+                extraMessages++;
+                send(call, Bytes.of("after " + extraMessages));
+                call.loop().execute(this::sendExtra);
+            }
+        };
+    }
+
+    /** Responds to "code text" with that status. */
+    public RawCall.Listener fail(RawCall call, Http2Headers headers) {
+        return new ListenerAdapter() {
+            @Override
+            public void onMessage(ByteBuf message) {
+                String[] words = Bytes.text(Bytes.of(message)).split(" ", 2);
+                Status status = Status.fromCodeValue(Integer.parseInt(words[0]));
+                call.finish(status.withDescription(words[1]), new Metadata());
+            }
+        };
+    }
+
+    /** Throws on the first message. */
+    public RawCall.Listener throwing(RawCall call, Http2Headers headers) {
+        return new ListenerAdapter() {
+            @Override
+            public void onMessage(ByteBuf message) {
+                throw new IllegalArgumentException("expected by the test");
+            }
+
+            @Override
+            public void onCancel(Status status) {
+                cancels.add(status);
+            }
+        };
+    }
+
+    /** Never responds. */
+    public RawCall.Listener hang(RawCall call, Http2Headers headers) {
+        calls.add(call);
+        return new ListenerAdapter() {
+            @Override
+            public void onMessage(ByteBuf message) {
+                events.add("message");
+            }
+
+            @Override
+            public void onHalfClose() {
+                events.add("half-close");
+            }
+
+            @Override
+            public void onCancel(Status status) {
+                cancels.add(status);
+            }
+        };
+    }
+}

@@ -1,0 +1,287 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire.transport;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.server.TestServer;
+import dev.nightjar.wire.testing.Bytes;
+import dev.nightjar.wire.testing.EchoHandlers;
+import dev.nightjar.wire.testing.H2Client;
+import dev.nightjar.wire.testing.LeakCheck;
+import dev.nightjar.wire.testing.Tunings;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import io.netty.handler.codec.http2.DefaultHttp2Headers;
+import io.netty.handler.codec.http2.Http2Headers;
+import java.io.IOException;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/** Tests clients that send requests but do not read the responses. */
+@ExtendWith(LeakCheck.class)
+@Tag("full")
+class ResponseLimiterTest {
+
+    private static final int INITIAL_WINDOW = 4; // SETTINGS_INITIAL_WINDOW_SIZE
+    private static final int LARGE_WINDOW = 1 << 30;
+    private static final int MAX_QUEUED_BYTES = 1_000_000;
+    private static final int MAX_LARGE_BYTES = 400_000;
+    private static final int CALLS = 300;
+
+    /** Calls to {@link #large} that have acquired capacity and await their response. */
+    private final Queue<RawCall> admitted = new ConcurrentLinkedQueue<>();
+
+    private TestServer open(int waitingCalls) {
+        var limits = new ResponseLimiter.Limits(MAX_QUEUED_BYTES, MAX_LARGE_BYTES, Long.MAX_VALUE, waitingCalls);
+        return TestServer.open(Tunings.responses(limits), builder -> builder.raw("test.Echo/Large", this::large));
+    }
+
+    /** Acquires the number of bytes in the request, and leaves the response to the test. */
+    private RawCall.Listener large(RawCall call, Http2Headers headers) {
+        return new EchoHandlers.ListenerAdapter() {
+            @Override
+            public void onMessage(ByteBuf message) {
+                call.whenRoom(Integer.parseInt(Bytes.text(Bytes.of(message))), () -> admitted.add(call));
+            }
+        };
+    }
+
+    private static void respond(RawCall call, int bytes) throws Exception {
+        call.loop()
+                .submit(() -> {
+                    EchoHandlers.send(call, new byte[bytes]);
+                    call.finish(Status.OK, new Metadata());
+                })
+                .get(60, TimeUnit.SECONDS);
+    }
+
+    private void respondToAll(int bytes) throws Exception {
+        for (RawCall call = admitted.poll(); call != null; call = admitted.poll()) {
+            respond(call, bytes);
+        }
+    }
+
+    @Test
+    void large_responses_wait_until_the_client_reads() throws Exception {
+        try (var port = open(CALLS)) {
+            var client = port.rawClient().sendPreface(INITIAL_WINDOW, 0);
+            for (int i = 0; i < CALLS; i++) {
+                client.call(2 * i + 1, "/test.Echo/Large", Bytes.of("150000"));
+            }
+            client.sync();
+            assertThat(admitted).as("150,000 bytes of 400,000 each").hasSize(2);
+
+            respondToAll(190_000);
+            client.sync();
+            assertThat(admitted).as("380,010 bytes are queued").isEmpty();
+
+            client.windowUpdate(0, LARGE_WINDOW);
+            int completed = 0;
+            for (int i = 0; i < CALLS; i++) {
+                client.windowUpdate(2 * i + 1, LARGE_WINDOW);
+            }
+            while (completed < CALLS) {
+                completed += completedResponses(client);
+                respondToAll(1_000);
+            }
+            assertThat(completed).isEqualTo(CALLS);
+        }
+    }
+
+    @Test
+    void small_calls_proceed_while_large_responses_wait() throws Exception {
+        try (var port = open(CALLS)) {
+            var client = port.rawClient().sendPreface(INITIAL_WINDOW, 0);
+            for (int stream = 1; stream < 9; stream += 2) {
+                client.call(stream, "/test.Echo/Large", Bytes.of("200000"));
+            }
+            client.sync();
+            respondToAll(200_000);
+            client.headers(9, H2Client.grpc("/test.Echo/Unary"), false).windowUpdate(9, 1000);
+            client.data(9, Bytes.framed(Bytes.of("small")), true);
+            assertThat(client.readResponse(9).status()).isEqualTo("0");
+        }
+    }
+
+    @Test
+    void response_of_any_size_is_admitted_when_it_is_the_only_one() throws Exception {
+        try (var port = open(CALLS)) {
+            var client = port.rawClient().sendPreface();
+            client.call(1, "/test.Echo/Large", Bytes.of("2000000000"));
+            client.call(3, "/test.Echo/Large", Bytes.of("2000000000"));
+            client.sync();
+            assertThat(admitted).hasSize(1);
+            respond(admitted.remove(), 10);
+            awaitAdmitted(client, 1);
+        }
+    }
+
+    @Test
+    void cancelled_call_releases_its_reservation() throws Exception {
+        try (var port = open(CALLS)) {
+            var client = port.rawClient().sendPreface();
+            for (int stream = 1; stream < 7; stream += 2) {
+                client.call(stream, "/test.Echo/Large", Bytes.of("400000"));
+            }
+            client.sync();
+            assertThat(admitted).hasSize(1);
+            client.reset(3).reset(1);
+            awaitAdmitted(client, 2); // the third call; the second was cancelled while waiting
+        }
+    }
+
+    /** Polls, because waiting calls resume in a later iteration of the event loop. */
+    private void awaitAdmitted(H2Client client, int count) throws IOException {
+        for (int i = 0; i < 100 && admitted.size() < count; i++) {
+            client.sync();
+        }
+        assertThat(admitted).hasSize(count);
+    }
+
+    @Test
+    void call_on_a_full_connection_starts_once_the_client_reads() throws Exception {
+        try (var port = open(CALLS)) {
+            var client = port.rawClient().sendPreface(INITIAL_WINDOW, 0);
+            client.call(1, "/test.Echo/Flood", Bytes.of("1500000"));
+            client.sync();
+            client.call(3, "/test.Echo/Collect", Bytes.of("x"));
+            client.windowUpdate(3, 1000);
+            assertThat(client.sync()).noneMatch(frame -> frame.stream() == 3);
+            client.windowUpdate(0, LARGE_WINDOW).windowUpdate(1, LARGE_WINDOW);
+            var respond = client.readResponse(3);
+            assertThat(respond.status()).isEqualTo("0");
+            assertThat(Bytes.text(respond.body())).endsWith("1 1");
+        }
+    }
+
+    @Test
+    void full_connection_rejects_large_responses_but_not_small_ones() throws Exception {
+        try (var port = open(CALLS)) {
+            var client = port.rawClient().sendPreface(INITIAL_WINDOW, 0);
+            for (int stream = 1; stream < 7; stream += 2) {
+                client.call(stream, "/test.Echo/Hang", Bytes.of("x"));
+            }
+            client.sync();
+            respond(port.echo.calls.take(), MAX_QUEUED_BYTES + 1);
+            respond(port.echo.calls.take(), 20_000);
+            assertConnectionFull(client.readResponse(3));
+            respond(port.echo.calls.take(), 10);
+            client.windowUpdate(5, 1000);
+            assertThat(client.readResponse(5).status()).isEqualTo("0");
+        }
+    }
+
+    @Test
+    void full_connection_rejects_http_requests_with_503() throws Exception {
+        try (var port = open(CALLS)) {
+            var client = port.rawClient().sendPreface(INITIAL_WINDOW, 0);
+            client.call(1, "/test.Echo/Flood", Bytes.of("1500000"));
+            client.sync();
+            var get = new DefaultHttp2Headers()
+                    .method("GET")
+                    .scheme("http")
+                    .authority("test")
+                    .path("/metrics");
+            client.headers(3, get, true).windowUpdate(3, 1000);
+            assertThat(client.await(H2Client.HEADERS).headers()).containsEntry(":status", "503");
+        }
+    }
+
+    private static void assertConnectionFull(H2Client.Response rejected) {
+        assertThat(rejected.status()).isEqualTo("8");
+        assertThat(rejected.message()).isEqualTo("too many unread answers on this connection");
+    }
+
+    @Test
+    void calls_beyond_the_wait_queue_limit_are_rejected() throws Exception {
+        try (var port = open(2)) {
+            var client = port.rawClient().sendPreface(INITIAL_WINDOW, 0);
+            for (int stream = 1; stream < 9; stream += 2) {
+                client.call(stream, "/test.Echo/Large", Bytes.of("400000"));
+            }
+            assertConnectionFull(client.readResponse(7));
+            client.call(9, "/test.Echo/Flood", Bytes.of("1500000"));
+            for (int stream = 11; stream < 17; stream += 2) {
+                client.call(stream, "/test.Echo/Unary", Bytes.of("x"));
+            }
+            assertConnectionFull(client.readResponse(15));
+        }
+    }
+
+    @Test
+    void stalled_connection_does_not_block_another() throws Exception {
+        try (var port = open(CALLS)) {
+            var stalled = port.rawClient().sendPreface(INITIAL_WINDOW, 0);
+            stalled.call(1, "/test.Echo/Flood", Bytes.of("1500000"));
+            stalled.sync();
+            var other = port.rawClient().sendPreface();
+            other.call(1, "/test.Echo/Unary", Bytes.of("x"));
+            assertThat(other.readResponse(1).status()).isEqualTo("0");
+        }
+    }
+
+    @Test
+    void has_memory_for_reflects_used_direct_memory() throws Exception {
+        var limits = new ResponseLimiter.Limits(MAX_QUEUED_BYTES, MAX_LARGE_BYTES, 64 << 20, CALLS);
+        try (var port = TestServer.open(Tunings.responses(limits), builder -> builder)) {
+            var client = port.rawClient().sendPreface();
+            client.call(1, "/test.Echo/Hang", Bytes.of("x"));
+            RawCall call = port.echo.calls.take();
+            assertThat(call.hasMemoryFor(1)).isTrue();
+            assertThat(call.hasMemoryFor(65 << 20)).isFalse();
+            ByteBuf allocated = call.buffer(60 << 20);
+            assertThat(call.hasMemoryFor(5 << 20)).isFalse();
+            allocated.release();
+            assertThat(call.hasMemoryFor(5 << 20)).isTrue();
+        }
+    }
+
+    @Test
+    void limits_scale_with_direct_memory_up_to_a_cap() {
+        var small = ResponseLimiter.Limits.of(256 << 20);
+        assertThat(small.maxQueuedBytes()).isEqualTo(32 << 20);
+        assertThat(small.maxLargeBytes()).isEqualTo(32 << 20);
+        assertThat(small.maxDirectBytes()).isEqualTo(192 << 20);
+        var large = ResponseLimiter.Limits.of(64L << 30);
+        assertThat(large.maxQueuedBytes()).isEqualTo(256 << 20);
+        assertThat(large.maxLargeBytes()).isEqualTo(64 << 20);
+    }
+
+    @Test
+    void reading_client_receives_all_large_responses() throws Exception {
+        try (var port = open(CALLS)) {
+            var client = port.rawClient().sendPreface(INITIAL_WINDOW, LARGE_WINDOW);
+            client.windowUpdate(0, LARGE_WINDOW);
+            for (int i = 0; i < CALLS; i++) {
+                client.call(2 * i + 1, "/test.Echo/Large", Bytes.of("150000"));
+            }
+            int completed = 0;
+            while (completed < CALLS) {
+                respondToAll(150_000);
+                completed += completedResponses(client);
+            }
+            assertThat(completed).isEqualTo(CALLS);
+        }
+    }
+
+    /** Returns how many responses have completed since the last call, and asserts that all succeeded. */
+    private static int completedResponses(H2Client client) throws IOException {
+        int completedResponses = 0;
+        for (H2Client.Frame frame : client.sync()) {
+            if (frame.type() == H2Client.HEADERS && frame.has(H2Client.END_STREAM)) {
+                assertThat(frame.headers()).containsEntry("grpc-status", "0");
+                completedResponses++;
+            }
+        }
+        return completedResponses;
+    }
+}
