@@ -7,8 +7,8 @@ package dev.nightjar.consensus;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Work that can block on the disk, published so that a watchdog can tell whether it makes progress. One thread at a
- * time does the work; any thread may read.
+ * Publishes the progress of work that can block on the disk, so that a watchdog can detect a stall. Written by one
+ * thread at a time; readable from any thread.
  */
 public final class Activity {
     private final String name;
@@ -19,7 +19,7 @@ public final class Activity {
 
     private long steps;
 
-    /** @param name for log lines and health checks */
+    /** @param name identifies the activity in logs and health checks */
     public Activity(String name) {
         this.name = name;
     }

@@ -33,7 +33,7 @@ public final class CongestionWindow {
         this.limitBytes = Math.min(MIN_BYTES, maxBytes);
     }
 
-    /** Whether the sender has to wait. Until then it may send one more message of any size. */
+    /** Returns whether the sender must wait. Otherwise it may send one more message of any size. */
     public boolean isFull() {
         return bytesInFlight >= limitBytes;
     }
@@ -50,7 +50,7 @@ public final class CongestionWindow {
     /** Removes a message that was acknowledged {@code latencyNanos} after it was sent. */
     public void acknowledged(int bytes, long latencyNanos) {
         if (latencyNanos > targetNanos) {
-            failed(bytes);
+            onFailed(bytes);
             return;
         }
         if (bytesInFlight >= limitBytes / 2) {
@@ -60,7 +60,7 @@ public final class CongestionWindow {
     }
 
     /** Removes a message that was rejected or lost. */
-    public void failed(int bytes) {
+    public void onFailed(int bytes) {
         limitBytes = Math.max(Math.min(MIN_BYTES, maxBytes), limitBytes - bytes / 2);
         bytesInFlight -= bytes;
     }

@@ -9,60 +9,56 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/**
- * The replicated log as the rest of the server sees it. All methods may be called from any thread and none of them
- * blocks, but for {@link #close}.
- */
+/** A member's handle to the replicated log. Thread-safe; only {@link #close} blocks. */
 public interface Consensus extends AutoCloseable {
 
     /**
-     * Proposes one log entry. Exactly one of two things follows: the entry reaches {@link StateMachine#apply} of this
-     * member with {@code proposal} attached, or {@link Proposal#failed} is called. After a failure with {@link
-     * ProposalFailure#LEADERSHIP_LOST} the entry may still be applied later, without the proposal.
+     * Proposes a log entry. Either the entry reaches this member's {@link StateMachine#apply} with {@code proposal}
+     * attached, or {@link Proposal#failed} is called, but not both. After {@link ProposalFailure#LEADERSHIP_LOST}, the
+     * entry may still be applied later, without the proposal.
      *
-     * @param command the entry's bytes, at least one; must not be changed afterwards
-     * @param term the one in which this member has to lead: the log has the entry with this term or not at all
+     * @param command the entry's payload; must not be empty or be modified afterwards
+     * @param term the term in which this member must be the leader; the entry is never appended in another term
      */
     void propose(ByteBuffer command, long term, Proposal proposal);
 
     /**
-     * Completes with a log index once every entry acknowledged before the call is applied here. Fails with {@link
-     * ConsensusException}, or with {@link java.util.concurrent.TimeoutException} if that takes longer than the caller
-     * wants to wait.
+     * Performs a linearizable read barrier (ReadIndex). The future completes with a log index once every entry that was
+     * acknowledged before the call has been applied locally. It fails with a {@link ConsensusException}, or with a
+     * {@link java.util.concurrent.TimeoutException} after the timeout.
      */
-    CompletableFuture<Long> readBarrier(Duration limit);
+    CompletableFuture<Long> readBarrier(Duration timeout);
 
-    /** A snapshot of the member's place in the log; cheap. */
+    /** Returns the member's current role and log position, without locking. */
     ConsensusStatus status();
 
-    /** Hands leadership to another voter; completes when this member follows it. */
+    /** Transfers leadership to another voter. The future completes when this member follows the target. */
     CompletableFuture<Void> transferLeadership(MemberId target);
 
     /**
-     * Saves a snapshot of the state machine and completes with its index. The log is cut behind the snapshot before
-     * this one, so that a member that is a little behind need not load a snapshot. Does nothing if nothing was applied
-     * since the last.
+     * Takes a Raft snapshot, unless nothing was applied since the last one, and completes with its index. The log is
+     * truncated only up to the previous snapshot, so that a slightly lagging follower can still catch up from the log.
      */
     CompletableFuture<Long> snapshot();
 
-    /** Returns the work without which this member makes no progress: writing the log and the vote, and applying. */
+    /** Returns the activities that this member needs to make progress: log writes, vote writes and apply. */
     default List<Activity> activities() {
         return List.of();
     }
 
     /**
-     * Sets whether this member may lead. An ineligible member rejects proposals and starts no elections, but still
-     * votes and follows. If it leads, it has half an election timeout for {@link #transferLeadership} and then stops
-     * sending heartbeats. Needs neither the disk nor any lock.
+     * Sets whether this member may be the leader. An ineligible member rejects proposals and starts no elections, but
+     * still votes and follows. An ineligible leader has half an election timeout for {@link #transferLeadership} and
+     * then stops sending heartbeats. Needs neither the disk nor a lock.
      */
     default void setEligible(boolean eligible) {}
 
-    /** Changes who takes part. An implementation for a fixed set of members may leave this out. */
+    /** Returns the interface for membership changes. Implementations with a fixed membership need not support it. */
     default Membership membership() {
         throw new UnsupportedOperationException("the members are fixed");
     }
 
-    /** Stops taking part; waits until no callback runs any more. */
+    /** Stops the member and waits for running callbacks to finish. */
     @Override
     void close();
 }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.consensus;
 
+import dev.nightjar.common.Throttle;
 import dev.nightjar.common.fs.FileSystem;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -11,18 +12,14 @@ import java.util.List;
 import java.util.function.LongSupplier;
 
 /**
- * How a member takes part.
+ * The Raft configuration of a member.
  *
- * @param self this member
- * @param initialVoters the voters of a new cluster, with this member if it is one; empty for a member that joins an
- *     existing one. Looked at only if there is neither log nor snapshot.
+ * @param initialVoters the voters of a new cluster, or empty for a member that joins an existing one; ignored once
+ *     there is a log or snapshot
  * @param logDirectory holds the log; created if missing
- * @param snapshotDirectory holds snapshots and the member's vote; created if missing
- * @param timing how soon a dead leader is noticed
- * @param limits sizes
- * @param fsync whether to make entries and votes durable before they count; false loses acknowledged entries in a power
- *     cut
- * @param instruments clock and observer
+ * @param snapshotDirectory holds the snapshots and the vote file; created if missing
+ * @param fsync whether entries and votes are synced before they are acknowledged; if false, a power failure can lose
+ *     acknowledged entries
  */
 public record ConsensusConfig(
         MemberId self,
@@ -32,19 +29,19 @@ public record ConsensusConfig(
         Timing timing,
         Limits limits,
         boolean fsync,
-        Instruments instruments) {
+        Instruments environment) {
 
     public ConsensusConfig {
         initialVoters = List.copyOf(initialVoters);
     }
 
-    /** A durable member with default sizes and a second until an election. */
+    /** Returns a configuration with fsync and the default timing and limits. */
     public static ConsensusConfig of(
             MemberId self,
             List<MemberId> initialVoters,
             Path logDirectory,
             Path snapshotDirectory,
-            LongSupplier ticker) {
+            LongSupplier nanoClock) {
         return new ConsensusConfig(
                 self,
                 initialVoters,
@@ -53,30 +50,28 @@ public record ConsensusConfig(
                 Timing.DEFAULT,
                 Limits.DEFAULT,
                 true,
-                new Instruments(ticker, LogObserver.NONE, FileSystem.real()));
+                new Instruments(nanoClock, LogObserver.NONE, FileSystem.real()));
     }
 
-    /** The same with another timing. */
     public ConsensusConfig withTiming(Timing newTiming) {
         return new ConsensusConfig(
-                self, initialVoters, logDirectory, snapshotDirectory, newTiming, limits, fsync, instruments);
+                self, initialVoters, logDirectory, snapshotDirectory, newTiming, limits, fsync, environment);
     }
 
-    /** The same with other limits. */
     public ConsensusConfig withLimits(Limits newLimits) {
         return new ConsensusConfig(
-                self, initialVoters, logDirectory, snapshotDirectory, timing, newLimits, fsync, instruments);
+                self, initialVoters, logDirectory, snapshotDirectory, timing, newLimits, fsync, environment);
     }
 
     /**
-     * How soon a dead leader is noticed.
+     * Timeouts and delays.
      *
-     * @param election a follower that has not heard of a leader for this long (and up to twice as long) calls an
-     *     election
-     * @param heartbeat how often a leader is heard of; at most half of {@code election}
+     * @param election a follower starts an election after one to two times this long without a message from the leader
+     * @param heartbeat the leader's heartbeat interval; at most half of {@code election}
+     * @param maxThrottleDelay the longest delay between the snapshot chunks that a leader serves while clients write
      */
-    public record Timing(Duration election, Duration heartbeat) {
-        /** Etcd's defaults. */
+    public record Timing(Duration election, Duration heartbeat, Duration maxThrottleDelay) {
+        /** The same defaults as in etcd. */
         public static final Timing DEFAULT = new Timing(Duration.ofMillis(1000), Duration.ofMillis(100));
 
         public Timing {
@@ -85,24 +80,29 @@ public record ConsensusConfig(
                         "election timeout " + election + " must be at least twice the heartbeat interval " + heartbeat);
             }
         }
+
+        public Timing(Duration election, Duration heartbeat) {
+            this(election, heartbeat, Throttle.DEFAULT_MAX_DELAY);
+        }
     }
 
     /**
-     * Sizes.
+     * Size and memory limits.
      *
-     * @param segmentBytes size of a full-grown log segment
-     * @param maxEntryBytes largest entry that can be proposed
-     * @param proposalsInFlight proposals between {@link Consensus#propose} and apply; more fail as overload
-     * @param proposalBytesInFlight the same in bytes
-     * @param backlogBytes memory for entries that a follower has yet to apply, and on a leader for those on their way
-     *     to each follower; may be exceeded by a few entries
+     * @param segmentBytes the maximum size of a log segment
+     * @param maxEntryBytes the maximum size of a proposed entry
+     * @param proposalsInFlight the maximum number of proposals that are not yet applied; further ones fail as
+     *     {@code OVERLOADED}
+     * @param proposalBytesInFlight the maximum total size of those proposals
+     * @param backlogBytes the memory for unapplied entries on a follower, and for in-flight entries to each follower on
+     *     a leader; may be exceeded by a few entries
      */
     public record Limits(
             int segmentBytes, int maxEntryBytes, int proposalsInFlight, long proposalBytesInFlight, long backlogBytes) {
-        /** 64 MB segments; enough in flight for group commit to work at any rate that a disk can take. */
+        /** Allows enough proposals in flight for group commit to saturate a disk. */
         public static final Limits DEFAULT = new Limits(64 << 20, 128 << 20, 1024, 256L << 20, 256L << 20);
 
-        /** The engine's queue has room for this many. */
+        /** JRaft's queues are sized for this many proposals. */
         public static final int MAX_PROPOSALS_IN_FLIGHT = 1024;
 
         /** Additional capacity for proposals that are {@linkplain Proposal#isUrgent urgent}. */
@@ -120,7 +120,9 @@ public record ConsensusConfig(
             }
         }
 
-        /** The defaults, with a backlog that leaves most of a heap to others: a large array may take twice its size. */
+        /**
+         * Returns the defaults, with the backlog capped at 1/16 of the heap. A large array may occupy twice its size.
+         */
         public static Limits ofHeap(long heapBytes) {
             return new Limits(
                     DEFAULT.segmentBytes,
@@ -132,11 +134,10 @@ public record ConsensusConfig(
     }
 
     /**
-     * What is handed in from outside.
+     * Injection points for the clock, metrics and disk.
      *
-     * @param ticker nanoseconds of a steady clock
-     * @param logObserver is told about writes and syncs of the log
-     * @param disk where log and vote are
+     * @param nanoClock a monotonic clock in nanoseconds
+     * @param fileSystem the file system for the log and the vote file
      */
-    public record Instruments(LongSupplier ticker, LogObserver logObserver, FileSystem disk) {}
+    public record Instruments(LongSupplier nanoClock, LogObserver logObserver, FileSystem fileSystem) {}
 }

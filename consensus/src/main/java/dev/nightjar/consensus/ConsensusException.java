@@ -6,11 +6,10 @@ package dev.nightjar.consensus;
 
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 
-/** A request to the engine failed. */
+/** A {@link Consensus} operation failed. */
 public final class ConsensusException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    /** The kind of failure. */
     private final ProposalFailure failure;
 
     public ConsensusException(ProposalFailure failure, String message) {
@@ -18,7 +17,6 @@ public final class ConsensusException extends RuntimeException {
         this.failure = failure;
     }
 
-    /** The kind of failure. */
     public ProposalFailure failure() {
         return failure;
     }

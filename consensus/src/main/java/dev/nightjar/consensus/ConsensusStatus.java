@@ -7,15 +7,14 @@ package dev.nightjar.consensus;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where a member stands.
+ * A member's Raft role and log position.
  *
- * @param term the current term
- * @param leader the leader known here, or null
- * @param leading whether this member leads
+ * @param leader the current leader, or null if none is known
+ * @param leading whether this member is the leader
  * @param learner whether this member is a learner
  * @param committedIndex the highest index known to be committed
- * @param appliedIndex the highest index handed to the state machine
- * @param snapshotIndex the last index of the newest snapshot, 0 if there is none
+ * @param appliedIndex the highest index that the state machine has applied
+ * @param snapshotIndex the last index in the latest snapshot, or 0 if there is none
  */
 public record ConsensusStatus(
         long term,

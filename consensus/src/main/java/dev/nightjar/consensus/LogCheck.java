@@ -7,20 +7,14 @@ package dev.nightjar.consensus;
 import java.util.List;
 
 /**
- * What was found in the log of a member that does not run.
+ * The result of checking a stopped member's log.
  *
- * @param firstIndex the oldest entry that counts, one above {@code lastIndex} if there is none
- * @param lastIndex the newest entry
- * @param repairs what a start would cut off or remove
+ * @param firstIndex the index of the first entry; {@code lastIndex + 1} if the log is empty
+ * @param lastIndex the index of the last entry
+ * @param repairs what recovery would truncate or delete on the next start
  */
 public record LogCheck(long firstIndex, long lastIndex, List<Repair> repairs) {
 
-    /**
-     * What a crash has left behind.
-     *
-     * @param file it is in
-     * @param offset from which on
-     * @param what it is
-     */
+    /** Data left by a crash, from {@code offset} to the end of {@code file}. */
     public record Repair(String file, long offset, String what) {}
 }

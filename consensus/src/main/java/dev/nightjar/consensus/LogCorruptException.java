@@ -6,37 +6,32 @@ package dev.nightjar.consensus;
 
 import java.io.IOException;
 
-/** A file of the log is damaged where no crash can have damaged it. The member must not start on it. */
+/** A log file has damage that a crash cannot explain. The member must not start. */
 public final class LogCorruptException extends IOException {
     private static final long serialVersionUID = 1L;
 
-    /** The damaged file. */
     private final String file;
 
-    /** Where in the file, in bytes. */
     private final long offset;
 
-    /** What is wrong there. */
-    private final String what;
+    private final String reason;
 
-    public LogCorruptException(String file, long offset, String what) {
-        super("consensus log is corrupt: " + file + " at offset " + offset + ": " + what);
+    public LogCorruptException(String file, long offset, String reason) {
+        super("consensus log is corrupt: " + file + " at offset " + offset + ": " + reason);
         this.file = file;
         this.offset = offset;
-        this.what = what;
+        this.reason = reason;
     }
 
-    /** What is wrong there. */
     public String what() {
-        return what;
+        return reason;
     }
 
-    /** The damaged file. */
     public String file() {
         return file;
     }
 
-    /** The offset of the damage in the file, in bytes. */
+    /** Returns the byte offset of the damage in the file. */
     public long offset() {
         return offset;
     }

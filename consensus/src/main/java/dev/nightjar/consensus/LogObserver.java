@@ -4,10 +4,10 @@
  */
 package dev.nightjar.consensus;
 
-/** Told about the work of the log, for metrics. Must return at once. */
+/** Observes log writes and replication for metrics. Methods must not block. */
 public interface LogObserver {
 
-    /** An observer that looks away. */
+    /** Ignores all events. */
     LogObserver NONE = new LogObserver() {
         @Override
         public void written(long bytes, long nanos) {}
@@ -16,33 +16,30 @@ public interface LogObserver {
         public void synced(long nanos) {}
     };
 
-    /** A group of entries of {@code bytes} bytes was written to the file in {@code nanos} nanoseconds. On the log thread. */
+    /** Called on the log thread after a batch of entries has been written. */
     void written(long bytes, long nanos);
 
-    /** A group was made durable in {@code nanos} nanoseconds. On the log thread. */
+    /** Called on the log thread after an fsync. */
     void synced(long nanos);
 
-    /**
-     * This member leads and has sent a heartbeat so many nanoseconds too late, more than an interval: something has held
-     * it up, and the follower might give it up. Any thread.
-     */
+    /** Called on any thread when the leader sends a heartbeat more than one interval late, by {@code nanos}. */
     default void heartbeatLate(MemberId follower, long nanos) {}
 
-    /** Another member begins to load a snapshot from this one. Any thread. */
+    /** Called on any thread when this member starts sending a snapshot. */
     default Transfer snapshotTo(MemberId follower) {
-        return arrived -> {};
+        return installed -> {};
     }
 
-    /** This member begins to load a snapshot from another one. Any thread. */
+    /** Called on any thread when this member starts receiving a snapshot. */
     default Transfer snapshotFrom(MemberId leader) {
-        return arrived -> {};
+        return installed -> {};
     }
 
-    /** Is told how a snapshot's way has ended. */
+    /** Observes the outcome of a snapshot transfer. */
     @FunctionalInterface
     interface Transfer {
-        /** @param arrived whether the snapshot is in place where it was to go */
-        void ended(boolean arrived);
+        /** Called when the transfer ends, with whether the receiver installed the snapshot. */
+        void ended(boolean installed);
 
         /** Called after {@link #ended} if the receiver responded with a failure, as opposed to being unreachable. */
         default void rejected() {}

@@ -6,7 +6,7 @@ package dev.nightjar.consensus;
 
 import org.jspecify.annotations.Nullable;
 
-/** A member's identity in the log, apart from its addresses. Text form: lower-case hex without padding. */
+/** A member's ID, which is independent of its addresses. The text form is lower-case hex without padding. */
 public record MemberId(long value) implements Comparable<MemberId> {
 
     /** Parses the text form. */
@@ -14,7 +14,7 @@ public record MemberId(long value) implements Comparable<MemberId> {
         return new MemberId(Long.parseUnsignedLong(hex, 16));
     }
 
-    // Written out, as every start asks for it: what a record has by itself is made at the first call, which takes long.
+    // Explicit because the generated methods bootstrap a method handle on first use, which slows down startup.
 
     @Override
     public boolean equals(@Nullable Object other) {

@@ -9,53 +9,57 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Changes who takes part. Only the leader can, one change at a time; every change is safe by itself, whatever crashes
- * when. Futures fail with {@link MembershipException}. All methods may be called from any thread.
- * A future completes when the new configuration is committed, past its joint stage.
+ * Queries and changes the Raft configuration. Thread-safe.
+ *
+ * <p>Only the leader can make changes, one at a time, and each change is crash-safe. A future completes when the new
+ * configuration has been committed and has left joint consensus, or fails with a {@link MembershipException}.
  */
 public interface Membership {
 
-    /** The members as this member knows them; may lag behind. */
+    /** Returns the local view of the configuration, which may be stale. */
     Members members();
 
     /**
-     * Whether a member, which may be this one, still takes part: it leads, or its vote may count. For one that is being
-     * removed that ends when its removal is committed, as far as this member knows.
+     * Returns whether a member, possibly the local one, is the leader or may still count towards a quorum. For a member
+     * that is being removed, this holds until the removal is known to be committed.
      */
     boolean needs(MemberId member);
 
-    /** Whether this member is a voter, and not only in the new half of a joint configuration. */
+    /** Returns whether this member is a voter. During joint consensus, it must be one in both configurations. */
     boolean isVoter();
 
-    /** Whether this member leads and another has responded to it within an election timeout. May wait for a lock. */
+    /**
+     * Returns whether this member is the leader and {@code member} has responded within an election timeout. May block
+     * on a lock.
+     */
     boolean isResponsive(MemberId member);
 
-    /** Where another member's log ended when it last answered this one, which leads; 0 if it has not. */
+    /** Returns the last log index that a follower has acknowledged to this leader, or 0 if it has not responded. */
     long logEnd(MemberId member);
 
     /**
-     * Adds a voter that runs and waits with an empty log. Completes when it has caught up and its vote counts; fails
-     * with {@link MembershipFailure#NOT_CAUGHT_UP} if it cannot be reached. Does nothing if it is a voter.
+     * Adds a running member as a voter, unless it already is one. Completes when it has caught up and counts towards
+     * the quorum; fails with {@link MembershipFailure#NOT_CAUGHT_UP} if it is unreachable.
      */
     CompletableFuture<Void> addVoter(MemberId member);
 
-    /** Adds a learner, which need not run yet. Does nothing if it takes part in any way. */
+    /** Adds a learner, which need not be running yet. Does nothing if the member is already a voter or learner. */
     CompletableFuture<Void> addLearner(MemberId member);
 
     /**
-     * Turns a learner into a voter. Two steps: if leadership goes between them the member takes part no more, and
-     * {@link #addVoter} on the next leader finishes the job.
+     * Promotes a learner to a voter in two steps. If leadership is lost between them, the member is left out of the
+     * configuration, and {@link #addVoter} on the next leader completes the promotion.
      */
     CompletableFuture<Void> promote(MemberId learner);
 
-    /** Removes a voter or a learner. Does nothing if it takes no part. A leader that removes itself steps down. */
+    /** Removes a voter or learner, if present. A leader that removes itself steps down. */
     CompletableFuture<Void> remove(MemberId member);
 
     /**
-     * Who takes part in the log.
+     * A Raft configuration.
      *
-     * @param voters those whose majority decides
-     * @param learners those who get all entries and decide nothing
+     * @param voters the members that form the quorum
+     * @param learners the members that receive the log but do not vote
      */
     public record Members(List<MemberId> voters, List<MemberId> learners) {
         public Members {
@@ -64,25 +68,24 @@ public interface Membership {
         }
     }
 
-    /** Why a change of members did not happen. */
+    /** Why a membership change failed. */
     public enum MembershipFailure {
-        /** This member does not lead. */
+        /** This member is not the leader. */
         NOT_LEADER,
-        /** Another change or a transfer of leadership is under way. */
+        /** Another membership change or a leadership transfer is in progress. */
         BUSY,
-        /** The new member cannot be reached, or does not keep up. */
+        /** The new member is unreachable or cannot catch up. */
         NOT_CAUGHT_UP,
-        /** Leadership went meanwhile; the change may or may not have happened, or half of it. */
+        /** Leadership was lost during the change, which may have taken effect fully, partly or not at all. */
         LEADERSHIP_LOST,
-        /** The engine has stopped or failed. */
+        /** This member has been closed or has failed. */
         STOPPED
     }
 
-    /** A change of members failed. */
+    /** A membership change failed. */
     public static final class MembershipException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        /** The kind of failure. */
         private final MembershipFailure failure;
 
         public MembershipException(MembershipFailure failure, String message) {
@@ -90,7 +93,6 @@ public interface Membership {
             this.failure = failure;
         }
 
-        /** The kind of failure. */
         public MembershipFailure failure() {
             return failure;
         }

@@ -4,29 +4,32 @@
  */
 package dev.nightjar.consensus;
 
-/** What a proposer attaches to an entry and gets back when the entry is applied. */
+/** The context that a proposer attaches to an entry and receives back when the entry is applied. */
 public interface Proposal {
 
     /**
-     * The entry was not accepted, or its fate is unknown. Called at most once, on any thread, also before {@link
-     * Consensus#propose} has returned.
+     * Called if the entry was rejected or its outcome is unknown. Called at most once, on any thread, possibly before
+     * {@link Consensus#propose} returns.
      */
     void failed(ProposalFailure failure);
 
-    /** Urgent proposals count against a limit of their own, so that other proposals cannot cause their rejection. */
+    /**
+     * Returns whether this proposal counts against a separate limit, so that ordinary proposals cannot cause its
+     * rejection.
+     */
     default boolean isUrgent() {
         return false;
     }
 
-    /** Why a proposal did not come back through {@link StateMachine#apply}. */
+    /** Why a proposal or another {@link Consensus} operation failed. */
     public enum ProposalFailure {
-        /** This member does not lead, or not in that term; nothing was written. */
+        /** This member is not the leader in the given term. Nothing was appended. */
         NOT_LEADER,
-        /** The engine's queue is full; nothing was written. */
+        /** Too many operations are in flight. Nothing was appended. */
         OVERLOADED,
-        /** Leadership went while the entry was under way; it may or may not be applied later. */
+        /** Leadership was lost while the entry was in flight. It may still be applied later. */
         LEADERSHIP_LOST,
-        /** The engine has stopped or failed. */
+        /** This member has been closed or has failed. */
         STOPPED
     }
 }

@@ -9,40 +9,40 @@ import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** What the log drives. All methods but {@link #checkSnapshot} and {@link #lastApplied} are called on the one apply thread. */
+/**
+ * The replicated state machine. Methods are called on the apply thread, except for {@link #checkSnapshot} and
+ * {@link #lastApplied}.
+ */
 public interface StateMachine {
 
-    /**
-     * Applies committed entries in order. Returns after the last one is applied; an exception stops the member for
-     * good. A call may bring no entry at all.
-     */
+    /** Applies all entries of a batch, which may be empty, in order. An exception stops the member permanently. */
     void apply(Entries entries);
 
     /**
-     * Takes a point-in-time copy of the state into an existing empty directory. The cheap part (which fixes the point)
-     * happens before this returns; the rest may be done by the returned future, which completes when all files are in
-     * place and synced.
+     * Saves a point-in-time copy of the state into an existing empty directory. The point in time must be fixed before
+     * this method returns; the files may be written asynchronously.
+     *
+     * @return completes when all files are written and synced
      */
     CompletableFuture<Void> saveSnapshot(Path directory) throws IOException;
 
     /**
-     * Looks whether another member's snapshot can be loaded, before this member gives up its own for it. On the thread that
-     * has fetched it.
+     * Validates a snapshot received from the leader before it replaces the local one. Called on the download thread.
      *
-     * @throws IOException if it is damaged; then it is fetched anew
+     * @throws IOException if the snapshot is damaged, in which case it is downloaded again
      */
     default void checkSnapshot(Path directory) throws IOException {}
 
     /**
-     * Replaces the whole state by that of a snapshot directory. Called at every start with the newest snapshot, so an
-     * implementation whose own applied index is not below {@code lastIncludedIndex} does nothing. That index may be one
-     * of the engine's own entries, a little above the last one that the snapshot's state machine had seen.
+     * Replaces the state with a snapshot. Also called with the latest snapshot on every start, so an implementation
+     * should do nothing if it has already applied {@code lastIncludedIndex}. That index may belong to an internal Raft
+     * entry, and thus be slightly above the last one that the snapshot's state machine saw.
      */
     void loadSnapshot(Path directory, long lastIncludedIndex) throws IOException;
 
     /**
-     * The last entry whose effects the state contains, including those applied before a restart. The member stops if its
-     * own log or a leader contradicts it. Any thread.
+     * Returns the last applied entry, including those applied before a restart. The member stops if its own log or a
+     * leader conflicts with it. Must be thread-safe.
      */
     default Applied lastApplied() {
         return new Applied(0, 0);
@@ -50,7 +50,9 @@ public interface StateMachine {
 
     /** Index and term of an applied entry; both are 0 if nothing has been applied. */
     record Applied(long index, long term) {
-        /** Whether no log can hold both this entry and the given one, since terms never decrease along a log. */
+        /**
+         * Returns whether no log can contain both this entry and the given one, since terms never decrease along a log.
+         */
         public boolean conflictsWith(long otherIndex, long otherTerm) {
             return index > 0
                     && otherTerm > 0
@@ -58,26 +60,26 @@ public interface StateMachine {
         }
     }
 
-    /** The leader or the term changed. */
+    /** Called when the leader or the term changes. */
     void leaderChanged(ConsensusStatus status);
 
-    /** The engine stopped for good because of an error (log write failed, apply threw). */
+    /** Called when the member has stopped permanently, for example because a log write or {@link #apply} failed. */
     void failed(Throwable cause);
 
-    /** The committed entries of one call, in order. */
+    /** A cursor over a batch of committed entries. */
     interface Entries {
-        /** Moves to the next entry; false at the end of the batch. */
+        /** Advances to the next entry. Returns false at the end of the batch. */
         boolean next();
 
-        /** The entry's index. Indexes grow, with gaps: the engine has entries of its own. */
+        /** Returns the entry's index. Indexes have gaps, because internal Raft entries are skipped. */
         long index();
 
         long term();
 
-        /** The entry's bytes; valid until the next call of {@link #next}. */
+        /** Returns the entry's payload, which is valid until the next call to {@link #next}. */
         java.nio.ByteBuffer command();
 
-        /** What this member's proposer attached, or null if the entry comes from elsewhere or from replay. */
+        /** Returns the attached proposal, or null if the entry was proposed on another member or is being replayed. */
         @Nullable
         Proposal proposal();
     }

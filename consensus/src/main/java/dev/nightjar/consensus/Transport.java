@@ -10,16 +10,15 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Carries the engine's messages between members. The bytes are opaque and carry their own checksum; who may talk to
- * whom, encryption and addresses are the transport's affair. All methods may be called from any thread and none may
- * block, but for {@link #close}.
+ * Carries Raft messages between members. Messages are opaque and have their own checksum; the transport handles
+ * addressing, authentication and encryption. Implementations are thread-safe, and only {@link #close} may block.
  */
 public interface Transport extends AutoCloseable {
 
-    /** The largest request or response, in bytes. A transport refuses what is larger before it reads it whole. */
+    /** The maximum size of a request or response. A transport rejects a larger message without buffering it. */
     int MAX_MESSAGE_BYTES = 160 << 20;
 
-    /** A transport for a member that has no peers: everything sent fails. */
+    /** Returns a transport on which every request fails, for a member without peers. */
     static Transport none() {
         return new Transport() {
             @Override
@@ -27,7 +26,7 @@ public interface Transport extends AutoCloseable {
 
             @Override
             public CompletableFuture<ByteBuffer> send(
-                    MemberId target, Lane lane, ByteBuffer request, Duration timeout) {
+                    MemberId target, Channel channel, ByteBuffer request, Duration timeout) {
                 return CompletableFuture.failedFuture(
                         new ConsensusException(ProposalFailure.STOPPED, "no network: cannot reach " + target));
             }
@@ -37,49 +36,45 @@ public interface Transport extends AutoCloseable {
         };
     }
 
-    /** Starts to hand requests of other members to {@code receiver}. Called once, before the first {@link #send}. */
+    /** Starts delivering inbound requests to {@code receiver}. Called once, before the first {@link #send}. */
     void start(Receiver receiver);
 
     /**
-     * Sends a request. The future completes with the response, or exceptionally if the member cannot be reached, does
-     * not know what to do with the request, or does not answer in time. A request whose future failed may still arrive.
-     * The response is the caller's; nobody changes it.
+     * Sends a request. The future fails if the target is unreachable, rejects the request or times out; the request may
+     * still have been delivered. The caller owns the response buffer.
      */
-    CompletableFuture<ByteBuffer> send(MemberId target, Lane lane, ByteBuffer request, Duration timeout);
+    CompletableFuture<ByteBuffer> send(MemberId target, Channel channel, ByteBuffer request, Duration timeout);
 
-    /** Stops delivery; when this returns {@link Receiver#receive} runs no more. */
+    /** Stops delivery. {@link Receiver#receive} is not running and is not called again once this method returns. */
     @Override
     void close();
 
-    /** Streams of requests that must not hold one another up. */
-    enum Lane {
-        /**
-         * Entries and commit notifications. Requests to one member must arrive in the order in which they were sent, or
-         * not at all.
-         */
+    /** The classes of Raft traffic, which must not block one another. */
+    enum Channel {
+        /** Entries and commit notifications. Requests to one member must be delivered in order, but may be lost. */
         LOG,
-        /** Votes, heartbeats and read barriers: small and urgent, in any order. */
+        /** Votes, heartbeats and ReadIndex requests: small, latency-sensitive and unordered. */
         CONTROL,
-        /** Snapshots: chunks of files, in any order. */
+        /** Snapshot transfers; unordered. */
         FILES
     }
 
-    /** Takes requests from other members. */
+    /** Receives requests from other members. */
     @FunctionalInterface
     interface Receiver {
         /**
-         * Takes a request; does not block. Requests of one member on {@link Lane#LOG} must be handed over in order.
+         * Handles a request without blocking. One member's requests on {@link Channel#LOG} must be passed in order.
          *
-         * @param from the member that sent it, as the transport has verified it
-         * @param request the receiver's from now on; nobody changes it
-         * @return completes with the response, or exceptionally if there is none
+         * @param from the sender, as verified by the transport
+         * @param request owned by the receiver from now on
+         * @return completes with the response
          */
-        CompletableFuture<ByteBuffer> receive(MemberId from, Lane lane, ByteBuffer request);
+        CompletableFuture<ByteBuffer> receive(MemberId from, Channel channel, ByteBuffer request);
 
         /**
-         * Learns that a member's process has ended: there was a connection, and now its port refuses them. If that was
-         * the leader, there is an election at once. Does not block.
+         * Called when a peer's process has exited: it was connected, and its port now refuses connections. If it was
+         * the leader, an election starts immediately. Does not block.
          */
-        default void processEnded(MemberId member) {}
+        default void onPeerExit(MemberId member) {}
     }
 }

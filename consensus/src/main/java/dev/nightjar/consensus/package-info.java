@@ -3,9 +3,12 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * A replicated log of opaque commands. Purpose: whatever is proposed here is applied by every member in the same order,
- * and only after a majority holds it on disk. Knows nothing of keys, sockets or messages. Start reading at {@link
- * dev.nightjar.consensus.Consensus}.
+ * A replicated log of opaque commands. Every member applies the same commands in the same order, and only after a
+ * quorum has them on disk.
+ *
+ * <p>This package is the API; start reading at {@link dev.nightjar.consensus.Consensus} and
+ * {@link dev.nightjar.consensus.StateMachine}. The {@code jraft} package implements it, and {@code log} stores the
+ * entries.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.consensus;

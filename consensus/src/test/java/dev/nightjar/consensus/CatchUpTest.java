@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A follower that lacks many megabytes. */
+/** Tests a follower that is many megabytes behind. */
 class CatchUpTest {
     private static final int MEBIBYTE = 1 << 20;
 
@@ -31,8 +31,8 @@ class CatchUpTest {
     }
 
     @Test
-    void a_fetch_goes_on_after_a_broken_connection_and_a_restart() throws Exception {
-        try (TestCluster cluster = TestCluster.patient(directory, 3)) {
+    void snapshot_download_resumes_after_a_disconnect_and_a_restart() throws Exception {
+        try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 3)) {
             Consensus leader = cluster.consensus(cluster.awaitLeader());
             MemberId lagging = followerOf(cluster);
             cluster.stop(lagging);
@@ -58,15 +58,15 @@ class CatchUpTest {
     }
 
     @Test
-    void a_follower_takes_little_more_than_it_can_apply_and_the_rest_later() throws Exception {
-        try (TestCluster cluster = TestCluster.patient(directory, 3)) {
+    void follower_with_a_blocked_apply_thread_bounds_its_backlog() throws Exception {
+        try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 3)) {
             Consensus leader = cluster.consensus(cluster.awaitLeader());
             MemberId slow = followerOf(cluster);
             write(leader, 1);
             cluster.awaitAgreement(1);
             long before = leader.status().appliedIndex();
 
-            synchronized (cluster.machine(slow)) { // which it needs to apply anything
+            synchronized (cluster.machine(slow)) { // blocks the apply thread
                 write(leader, 20);
                 cluster.changes.awaitThat(() -> leader.membership().logEnd(slow) > before + 5, Duration.ofSeconds(1));
                 assertThat(leader.membership().logEnd(slow)).isLessThanOrEqualTo(before + 5);

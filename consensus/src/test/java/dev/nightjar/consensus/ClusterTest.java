@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.consensus.Proposal.ProposalFailure;
-import dev.nightjar.consensus.jraft.Disks;
+import dev.nightjar.consensus.jraft.MemberDisks;
 import dev.nightjar.consensus.jraft.RaftFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,7 +31,7 @@ class ClusterTest {
     @TempDir
     Path directory;
 
-    /** Proposes and waits for it. */
+    /** Proposes a command and waits until it is applied. */
     private static void write(TestCluster cluster, MemberId leader, String command) throws Exception {
         RecordingStateMachine.propose(cluster.consensus(leader), command)
                 .applied()
@@ -77,13 +77,14 @@ class ClusterTest {
     }
 
     @Test
-    void a_leader_that_is_cut_off_is_replaced_and_no_acknowledged_entry_is_lost() throws Exception {
+    void isolated_leader_is_replaced_without_losing_acknowledged_entries() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, 3)) {
-            MemberId old = cluster.awaitLeader();
-            List<String> acknowledged = writeMany(cluster, old, "before", 50);
-            cluster.network.isolate(old);
-            RecordingStateMachine.Ticket lost = RecordingStateMachine.propose(cluster.consensus(old), "lost");
-            MemberId leader = cluster.awaitLeader(old);
+            MemberId oldLeader = cluster.awaitLeader();
+            List<String> acknowledged = writeMany(cluster, oldLeader, "before", 50);
+            cluster.network.isolate(oldLeader);
+            RecordingStateMachine.TestProposal lost =
+                    RecordingStateMachine.propose(cluster.consensus(oldLeader), "lost");
+            MemberId leader = cluster.awaitLeader(oldLeader);
             acknowledged.addAll(writeMany(cluster, leader, "after", 50));
             assertThatThrownBy(() -> lost.applied().get(60, TimeUnit.SECONDS))
                     .hasCauseInstanceOf(ConsensusException.class)
@@ -105,20 +106,20 @@ class ClusterTest {
     }
 
     @Test
-    void a_leader_whose_process_has_ended_is_replaced_without_a_timeout() throws Exception {
-        try (TestCluster cluster = TestCluster.patient(directory, 3)) {
-            MemberId old = cluster.awaitLeader();
-            write(cluster, old, "before");
-            cluster.awaitAgreement(1); // so all know their leader
-            cluster.network.isolate(old);
-            cluster.network.announceEnd(old, others(cluster, old));
+    void exited_leader_is_replaced_before_the_election_timeout() throws Exception {
+        try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 3)) {
+            MemberId oldLeader = cluster.awaitLeader();
+            write(cluster, oldLeader, "before");
+            cluster.awaitAgreement(1); // ensures that all members know the leader
+            cluster.network.isolate(oldLeader);
+            cluster.network.reportExit(oldLeader, others(cluster, oldLeader));
 
-            write(cluster, cluster.awaitLeader(old), "after");
+            write(cluster, cluster.awaitLeader(oldLeader), "after");
         }
     }
 
     @Test
-    void a_leader_that_only_one_member_cannot_reach_stays() throws Exception {
+    void leader_is_not_deposed_when_only_one_member_reports_its_exit() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, 3)) {
             MemberId leader = cluster.awaitLeader();
             write(cluster, leader, "before");
@@ -126,7 +127,7 @@ class ClusterTest {
             List<MemberId> one = others(cluster, leader).subList(0, 1);
 
             for (int i = 0; i < 20; i++) {
-                cluster.network.announceEnd(leader, one);
+                cluster.network.reportExit(leader, one);
                 write(cluster, leader, "meanwhile " + i);
             }
             assertThat(cluster.consensus(leader).status().leading()).isTrue();
@@ -140,52 +141,50 @@ class ClusterTest {
     }
 
     @Test
-    void a_member_whose_answers_were_lost_is_believed_again_though_its_snapshot_is_newer_than_the_leaders()
-            throws Exception {
+    void follower_with_a_newer_snapshot_than_the_leader_recovers_after_lost_responses() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, 3)) {
             MemberId leader = cluster.awaitLeader();
-            MemberId mute = others(cluster, leader).getFirst();
+            MemberId muted = others(cluster, leader).getFirst();
             List<String> commands = writeMany(cluster, leader, "heard", 20);
             cluster.awaitAgreement(20);
-            cluster.network.cut(mute, leader);
-            // All together fewer than the leader sends without an answer.
-            int each = 5;
+            cluster.network.cut(muted, leader);
+            // In total, fewer entries than the leader sends without an acknowledgement.
+            int batchSize = 5;
             for (int i = 1; i <= 4; i++) {
                 int before = commands.size();
-                commands.addAll(writeMany(cluster, leader, i + " unheard ", each));
-                // The log is cut behind the snapshot before. Of the last entries the mute one hears later that they
-                // count.
-                snapshotAfter(cluster, i <= 2 ? leader : mute, before);
+                commands.addAll(writeMany(cluster, leader, i + " unheard ", batchSize));
+                // The log is truncated up to the previous snapshot. The muted follower has not seen the latest commit
+                // yet.
+                snapshotAfter(cluster, i <= 2 ? leader : muted, before);
             }
             cluster.network.heal();
             commands.addAll(writeMany(cluster, leader, "heard again", 20));
             cluster.awaitAgreement(commands.size());
-            assertThat(cluster.machine(mute).commands()).isEqualTo(commands);
+            assertThat(cluster.machine(muted).commands()).isEqualTo(commands);
         }
     }
 
     @Test
-    void a_leader_that_is_cut_off_confirms_no_read() throws Exception {
+    void isolated_leader_fails_read_barriers() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, 3)) {
-            MemberId old = cluster.awaitLeader();
-            write(cluster, old, "c");
-            cluster.consensus(old).readBarrier(Duration.ofMinutes(1)).get(60, TimeUnit.SECONDS);
-            cluster.network.isolate(old);
+            MemberId oldLeader = cluster.awaitLeader();
+            write(cluster, oldLeader, "c");
+            cluster.consensus(oldLeader).readBarrier(Duration.ofMinutes(1)).get(60, TimeUnit.SECONDS);
+            cluster.network.isolate(oldLeader);
             List<CompletableFuture<Long>> barriers = new ArrayList<>();
-            while (cluster.consensus(old).status().leading()) {
-                barriers.add(cluster.consensus(old).readBarrier(Duration.ofMinutes(1)));
+            while (cluster.consensus(oldLeader).status().leading()) {
+                barriers.add(cluster.consensus(oldLeader).readBarrier(Duration.ofMinutes(1)));
                 cluster.changes.awaitAny(Duration.ofMillis(5));
             }
-            MemberId leader = cluster.awaitLeader(old);
+            MemberId leader = cluster.awaitLeader(oldLeader);
             write(cluster, leader, "newer");
             cluster.network.heal();
             int failed = 0;
             for (CompletableFuture<Long> barrier : barriers) {
                 try {
-                    // A round that began before the cut was healed may end after it, but then it covers the newer
-                    // write.
+                    // A round may span the end of the partition, but must then cover the newer write.
                     long index = barrier.get(60, TimeUnit.SECONDS);
-                    assertThat(cluster.machine(old).commands()).contains("newer");
+                    assertThat(cluster.machine(oldLeader).commands()).contains("newer");
                     assertThat(index).isPositive();
                 } catch (ExecutionException e) {
                     assertThat(e).hasCauseInstanceOf(ConsensusException.class);
@@ -197,18 +196,18 @@ class ClusterTest {
     }
 
     @Test
-    void a_leader_that_hears_nobody_confirms_no_read_although_it_is_heard() throws Exception {
+    void leader_that_can_send_but_not_receive_fails_read_barriers() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, 3)) {
-            MemberId old = cluster.awaitLeader();
-            write(cluster, old, "c");
+            MemberId oldLeader = cluster.awaitLeader();
+            write(cluster, oldLeader, "c");
             for (MemberId other : cluster.members()) {
-                cluster.network.cut(other, old);
+                cluster.network.cut(other, oldLeader);
             }
-            assertThatThrownBy(() -> cluster.consensus(old)
+            assertThatThrownBy(() -> cluster.consensus(oldLeader)
                             .readBarrier(Duration.ofMinutes(1))
                             .get(60, TimeUnit.SECONDS))
                     .hasCauseInstanceOf(ConsensusException.class);
-            MemberId leader = cluster.awaitLeader(old);
+            MemberId leader = cluster.awaitLeader(oldLeader);
             write(cluster, leader, "d");
             cluster.network.heal();
             cluster.awaitAgreement(2);
@@ -237,7 +236,7 @@ class ClusterTest {
             for (MemberId other : cluster.members()) {
                 cluster.network.delay(leader, other, Duration.ofMillis(30));
             }
-            long begun = System.nanoTime();
+            long startNanos = System.nanoTime();
             List<CompletableFuture<Long>> barriers = new ArrayList<>();
             for (int i = 0; i < 500; i++) {
                 barriers.add(cluster.consensus(leader).readBarrier(Duration.ofMinutes(1)));
@@ -245,48 +244,49 @@ class ClusterTest {
             for (CompletableFuture<Long> barrier : barriers) {
                 barrier.get(60, TimeUnit.SECONDS);
             }
-            assertThat(Duration.ofNanos(System.nanoTime() - begun))
-                    .as("500 reads, which one by one need 30 ms each")
+            assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
+                    .as("500 reads, which would take 30 ms each without batching")
                     .isLessThan(Duration.ofSeconds(15));
         }
     }
 
     @Test
-    void leadership_is_handed_over() throws Exception {
+    void leadership_is_transferred() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, 3)) {
-            MemberId old = cluster.awaitLeader();
-            write(cluster, old, "c");
+            MemberId oldLeader = cluster.awaitLeader();
+            write(cluster, oldLeader, "c");
             cluster.awaitAgreement(1);
             MemberId target = cluster.members().stream()
-                    .filter(m -> !m.equals(old))
+                    .filter(m -> !m.equals(oldLeader))
                     .findFirst()
                     .orElseThrow();
-            cluster.consensus(old).transferLeadership(target).get(60, TimeUnit.SECONDS);
-            assertThat(cluster.awaitLeader(old)).isEqualTo(target);
+            cluster.consensus(oldLeader).transferLeadership(target).get(60, TimeUnit.SECONDS);
+            assertThat(cluster.awaitLeader(oldLeader)).isEqualTo(target);
             write(cluster, target, "d");
             cluster.awaitAgreement(2);
-            assertThatThrownBy(() ->
-                            cluster.consensus(old).transferLeadership(target).get(60, TimeUnit.SECONDS))
+            assertThatThrownBy(() -> cluster.consensus(oldLeader)
+                            .transferLeadership(target)
+                            .get(60, TimeUnit.SECONDS))
                     .hasCauseInstanceOf(ConsensusException.class);
         }
     }
 
     @Test
     @Timeout(60)
-    void a_leader_hands_over_to_a_member_that_still_has_to_catch_up() throws Exception {
-        try (TestCluster cluster = TestCluster.patient(directory, 3)) {
-            MemberId old = cluster.awaitLeader();
-            MemberId target = others(cluster, old).getFirst();
-            cluster.network.delay(old, target, Duration.ofMillis(300));
-            writeMany(cluster, old, "a", 20);
-            cluster.consensus(old).transferLeadership(target).get(30, TimeUnit.SECONDS);
+    void leadership_is_transferred_to_a_lagging_follower() throws Exception {
+        try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 3)) {
+            MemberId oldLeader = cluster.awaitLeader();
+            MemberId target = others(cluster, oldLeader).getFirst();
+            cluster.network.delay(oldLeader, target, Duration.ofMillis(300));
+            writeMany(cluster, oldLeader, "a", 20);
+            cluster.consensus(oldLeader).transferLeadership(target).get(30, TimeUnit.SECONDS);
             assertThat(cluster.awaitLeader()).isEqualTo(target);
         }
     }
 
     @Test
     @Timeout(60)
-    void a_follower_waits_for_a_snapshot_that_the_leader_cannot_read() throws Exception {
+    void follower_retries_a_snapshot_that_the_leader_cannot_read() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, 3)) {
             MemberId leader = cluster.awaitLeader();
             MemberId lagging = others(cluster, leader).getFirst();
@@ -297,22 +297,22 @@ class ClusterTest {
                 snapshotAfter(cluster, leader, 20 * i);
                 snapshotAfter(cluster, other, 20 * i);
             }
-            Map<Path, Path> aside = new HashMap<>();
+            Map<Path, Path> moved = new HashMap<>();
             for (MemberId member : List.of(leader, other)) {
                 try (Stream<Path> saved = Files.walk(directory.resolve(member + "/snap"))) {
                     for (Path file :
                             saved.filter(path -> path.endsWith("commands")).toList()) {
-                        aside.put(file, Files.move(file, directory.resolve("aside" + aside.size())));
+                        moved.put(file, Files.move(file, directory.resolve("aside" + moved.size())));
                     }
                 }
             }
-            assertThat(aside).isNotEmpty();
+            assertThat(moved).isNotEmpty();
             cluster.start(lagging);
-            while (cluster.network.fileRequests() < 12) { // it gives up after some, and begins again
+            while (cluster.network.fileRequests() < 12) { // covers several attempts
                 cluster.changes.awaitAny(Duration.ofMillis(5));
             }
-            for (Map.Entry<Path, Path> file : aside.entrySet()) {
-                // An older snapshot may have been kept only for an offer that was under way.
+            for (Map.Entry<Path, Path> file : moved.entrySet()) {
+                // An older snapshot may have been retained only for a transfer in progress.
                 if (Files.isDirectory(file.getKey().resolveSibling("."))) {
                     Files.move(file.getValue(), file.getKey());
                 }
@@ -323,7 +323,7 @@ class ClusterTest {
     }
 
     @Test
-    void a_follower_that_missed_the_cut_log_gets_a_snapshot() throws Exception {
+    void follower_behind_the_truncated_log_receives_a_snapshot() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, 3)) {
             MemberId leader = cluster.awaitLeader();
             writeMany(cluster, leader, "a", 20);
@@ -332,15 +332,15 @@ class ClusterTest {
                     cluster.members().stream().filter(m -> !m.equals(leader)).toList();
             MemberId lagging = others.getFirst();
             MemberId other = others.getLast();
-            // Not cut off: this network would let the engine wait an hour for the answer to a snapshot that it offers
-            // into the void.
+            // Stopped rather than isolated: this network drops messages silently, and InstallSnapshot has a one-hour
+            // timeout.
             cluster.stop(lagging);
             for (int round = 0; round < 3; round++) {
                 writeMany(cluster, leader, "b" + round + "-", 100);
                 int written = cluster.machine(leader).commands().size();
                 cluster.changes.awaitThat(
                         () -> cluster.machine(other).commands().size() == written);
-                // Both, as any of them may lead when the lagging one comes back.
+                // Either of them may be the leader when the lagging member returns.
                 cluster.consensus(leader).snapshot().get(60, TimeUnit.SECONDS);
                 cluster.consensus(other).snapshot().get(60, TimeUnit.SECONDS);
             }
@@ -359,7 +359,7 @@ class ClusterTest {
                     .hasSize(1);
             cluster.consensus(lagging).snapshot().get(60, TimeUnit.SECONDS);
             assertThat(RaftFiles.listSnapshots(directory.resolve(lagging + "/snap")))
-                    .as("the fetched one goes when there is a newer one")
+                    .as("the downloaded snapshot is deleted once there is a newer one")
                     .hasSize(1);
             cluster.stop(lagging);
             cluster.start(lagging);
@@ -368,9 +368,9 @@ class ClusterTest {
     }
 
     @Test
-    void a_cluster_comes_back_from_its_files() throws Exception {
+    void cluster_recovers_after_a_full_restart() throws Exception {
         List<String> commands;
-        Map<MemberId, Disks> disks;
+        Map<MemberId, MemberDisks> disks;
         try (TestCluster cluster = new TestCluster(directory, 3)) {
             disks = cluster.disks;
             MemberId leader = cluster.awaitLeader();

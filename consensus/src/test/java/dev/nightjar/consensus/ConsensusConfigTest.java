@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class ConsensusConfigTest {
 
     @Test
-    void an_election_takes_at_least_two_heartbeats() {
+    void election_timeout_must_be_at_least_two_heartbeats() {
         assertThat(new Timing(Duration.ofMillis(200), Duration.ofMillis(100)).heartbeat())
                 .isEqualTo(Duration.ofMillis(100));
         assertThatThrownBy(() -> new Timing(Duration.ofMillis(199), Duration.ofMillis(100)))
@@ -25,7 +25,7 @@ class ConsensusConfigTest {
     }
 
     @Test
-    void limits_are_themselves_limited() {
+    void out_of_range_limits_are_rejected() {
         assertThat(Limits.DEFAULT.proposalsInFlight()).isEqualTo(Limits.MAX_PROPOSALS_IN_FLIGHT);
         assertThatThrownBy(() -> new Limits(1 << 20, 0, 1, 100, 1 << 20)).isInstanceOf(IllegalArgumentException.class);
         assertThatThrownBy(() -> new Limits(1 << 20, (128 << 20) + 1, 1, 1L << 40, 1 << 20))

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 class EligibilityTest {
     @Test
-    void an_ineligible_member_votes_but_neither_stays_nor_becomes_leader(@TempDir Path directory) throws Exception {
+    void ineligible_member_votes_but_neither_stays_nor_becomes_leader(@TempDir Path directory) throws Exception {
         try (TestCluster cluster = new TestCluster(directory, 3)) {
             MemberId old = cluster.awaitLeader();
             List<MemberId> others =

@@ -19,8 +19,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * A network inside one process, with a firewall. Each direction between two members can be cut or slowed down; what is
- * sent over a cut direction vanishes without a trace, requests and responses alike.
+ * An in-process network with fault injection. Each direction between two members can be cut or delayed. A cut link
+ * silently drops requests and responses.
  */
 final class LoopbackNetwork implements AutoCloseable {
     private final Map<MemberId, Port> ports = new ConcurrentHashMap<>();
@@ -33,20 +33,19 @@ final class LoopbackNetwork implements AutoCloseable {
     private final AtomicLong fileBytes = new AtomicLong();
     private volatile long fileBytesLimit = Long.MAX_VALUE;
 
-    /** One direction. */
     private record Link(MemberId from, MemberId to) {}
 
-    /** The transport of a member that is about to start. */
+    /** Returns a new transport for a member. */
     Transport transport(MemberId self) {
         return new Port(self);
     }
 
-    /** Cuts one direction. */
+    /** Drops all messages in one direction. */
     synchronized void cut(MemberId from, MemberId to) {
         cut.add(new Link(from, to));
     }
 
-    /** Cuts all that a member sends and receives. */
+    /** Drops all messages to and from a member. */
     synchronized void isolate(MemberId member) {
         for (MemberId other : ports.keySet()) {
             cut(member, other);
@@ -54,41 +53,41 @@ final class LoopbackNetwork implements AutoCloseable {
         }
     }
 
-    /** Restores everything. */
+    /** Removes all cuts and delays. */
     synchronized void heal() {
         cut.clear();
         delays.clear();
     }
 
-    /** Slows one direction down. */
+    /** Delays all messages in one direction. */
     void delay(MemberId from, MemberId to, Duration delay) {
         delays.put(new Link(from, to), delay);
     }
 
-    /** Number of requests for pieces of snapshots so far. */
+    /** Returns the number of requests on the snapshot channel so far. */
     long fileRequests() {
         return fileRequests.get();
     }
 
-    /** Bytes in answers to these so far. */
+    /** Returns the total size of the responses on the snapshot channel so far. */
     long fileBytes() {
         return fileBytes.get();
     }
 
-    /** Lets requests for snapshots fail from so many {@link #fileBytes} on. */
+    /** Fails snapshot requests once {@link #fileBytes} reaches the limit. */
     void limitFileBytes(long bytes) {
         fileBytesLimit = bytes;
     }
 
-    /** Tells members that another one's process has ended. */
-    void announceEnd(MemberId ended, List<MemberId> listeners) {
+    /** Reports to the listeners that a member's process has exited. */
+    void reportExit(MemberId exited, List<MemberId> listeners) {
         for (MemberId listener : listeners) {
-            Objects.requireNonNull(ports.get(listener)).receiver.processEnded(ended);
+            Objects.requireNonNull(ports.get(listener)).receiver.onPeerExit(exited);
         }
     }
 
-    /** Returns what opens a member's port again after the member has stopped, as a server's is while it shuts down. */
-    Runnable portOf(MemberId member) {
+    /** Returns an action that reopens a member's port after it has stopped, as during a server's shutdown. */
+    Runnable reopenAction(MemberId member) {
         Port port = Objects.requireNonNull(ports.get(member));
         return () -> ports.put(member, port);
     }
@@ -97,20 +96,20 @@ final class LoopbackNetwork implements AutoCloseable {
         return cut.contains(link);
     }
 
-    /** Lets something travel. */
-    private void travel(MemberId from, MemberId to, Runnable arrival) {
+    /** Runs the delivery, subject to the link's cut or delay. */
+    private void deliver(MemberId from, MemberId to, Runnable delivery) {
         Link link = new Link(from, to);
         if (isCut(link)) {
             return;
         }
         Duration delay = delays.get(link);
         if (delay == null) {
-            arrival.run();
+            delivery.run();
         } else {
             var _ = clock.schedule(
                     () -> {
                         if (!isCut(link)) {
-                            arrival.run();
+                            delivery.run();
                         }
                     },
                     delay.toNanos(),
@@ -123,11 +122,10 @@ final class LoopbackNetwork implements AutoCloseable {
         clock.shutdownNow();
     }
 
-    /** A member's plug. */
     private final class Port implements Transport {
         private final MemberId self;
         private volatile Receiver receiver =
-                (from, lane, request) -> CompletableFuture.failedFuture(new IllegalStateException("not started"));
+                (from, channel, request) -> CompletableFuture.failedFuture(new IllegalStateException("not started"));
 
         Port(MemberId self) {
             this.self = self;
@@ -140,24 +138,25 @@ final class LoopbackNetwork implements AutoCloseable {
         }
 
         @Override
-        public CompletableFuture<ByteBuffer> send(MemberId target, Lane lane, ByteBuffer request, Duration timeout) {
+        public CompletableFuture<ByteBuffer> send(
+                MemberId target, Channel channel, ByteBuffer request, Duration timeout) {
             CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
-            if (lane == Lane.FILES) {
+            if (channel == Channel.FILES) {
                 fileRequests.incrementAndGet();
                 if (fileBytes.get() >= fileBytesLimit) {
                     return CompletableFuture.failedFuture(new IllegalStateException("connection reset"));
                 }
                 var _ = response.thenAccept(bytes -> fileBytes.addAndGet(bytes.remaining()));
             }
-            travel(self, target, () -> {
+            deliver(self, target, () -> {
                 Port port = ports.get(target);
                 if (port == null) {
                     response.completeExceptionally(new IllegalStateException("connection refused"));
                     return;
                 }
-                var _ = port.receiver.receive(self, lane, request).whenComplete((bytes, failure) -> {
+                var _ = port.receiver.receive(self, channel, request).whenComplete((bytes, failure) -> {
                     if (failure == null) {
-                        travel(target, self, () -> response.complete(bytes));
+                        deliver(target, self, () -> response.complete(bytes));
                     } else {
                         response.completeExceptionally(failure);
                     }

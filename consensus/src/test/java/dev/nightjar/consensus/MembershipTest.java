@@ -38,7 +38,7 @@ class MembershipTest {
         }
     }
 
-    private static boolean isWritten(TestCluster cluster, MemberId leader) throws Exception {
+    private static boolean tryWrite(TestCluster cluster, MemberId leader) throws Exception {
         try {
             return RecordingStateMachine.propose(cluster.consensus(leader), "after")
                             .applied()
@@ -49,7 +49,7 @@ class MembershipTest {
         }
     }
 
-    private static void done(CompletableFuture<Void> change) throws Exception {
+    private static void await(CompletableFuture<Void> change) throws Exception {
         change.get(60, TimeUnit.SECONDS);
     }
 
@@ -61,7 +61,7 @@ class MembershipTest {
         return failure;
     }
 
-    /** The failure, or null. */
+    /** Waits for a change and returns its failure, or null if it succeeded. */
     private static @Nullable MembershipFailure outcomeOf(CompletableFuture<Void> change) throws Exception {
         try {
             change.get(60, TimeUnit.SECONDS);
@@ -75,7 +75,7 @@ class MembershipTest {
     }
 
     @Test
-    void one_member_grows_to_three_through_learners_and_survives_its_founder() throws Exception {
+    void single_member_grows_to_three_through_learners_and_survives_its_loss() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, 1)) {
             cluster.awaitLeader();
             write(cluster, ONE, "a", 20);
@@ -83,15 +83,15 @@ class MembershipTest {
             assertThat(membership.members()).isEqualTo(new Members(List.of(ONE), List.of()));
             for (MemberId joiner : List.of(TWO, THREE)) {
                 cluster.startJoiner(joiner);
-                done(membership.addLearner(joiner));
-                done(membership.addLearner(joiner));
+                await(membership.addLearner(joiner));
+                await(membership.addLearner(joiner));
                 assertThat(membership.members().learners()).containsExactly(joiner);
                 cluster.awaitAgreement(20);
                 cluster.changes.awaitThat(
                         () -> cluster.consensus(joiner).status().learner());
                 cluster.consensus(joiner).readBarrier(Duration.ofMinutes(1)).get(60, TimeUnit.SECONDS);
-                done(membership.promote(joiner));
-                done(membership.promote(joiner));
+                await(membership.promote(joiner));
+                await(membership.promote(joiner));
             }
             assertThat(membership.members().voters()).containsExactlyInAnyOrder(ONE, TWO, THREE);
             assertThat(membership.members().learners()).isEmpty();
@@ -105,12 +105,12 @@ class MembershipTest {
     }
 
     @Test
-    void a_leader_that_is_no_longer_alone_asks_the_others_before_it_confirms_a_read() throws Exception {
+    void read_barrier_needs_a_quorum_once_a_second_voter_is_added() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, 1)) {
             cluster.awaitLeader();
             write(cluster, ONE, "a", 1);
             cluster.startJoiner(TWO);
-            done(cluster.consensus(ONE).membership().addVoter(TWO));
+            await(cluster.consensus(ONE).membership().addVoter(TWO));
             cluster.consensus(ONE).readBarrier(Duration.ofMinutes(1)).get(60, TimeUnit.SECONDS);
             cluster.network.isolate(TWO);
             assertThat(cluster.consensus(ONE)
@@ -130,16 +130,16 @@ class MembershipTest {
     }
 
     @Test
-    void a_voter_that_does_not_run_is_refused_and_the_cluster_goes_on() throws Exception {
+    void unreachable_voter_is_rejected_and_the_cluster_stays_available() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, 1)) {
             cluster.awaitLeader();
             Membership membership = cluster.consensus(ONE).membership();
             assertThat(failureOf(membership.addVoter(TWO))).isEqualTo(MembershipFailure.NOT_CAUGHT_UP);
-            done(membership.addLearner(THREE));
+            await(membership.addLearner(THREE));
             assertThat(failureOf(membership.promote(THREE))).isEqualTo(MembershipFailure.NOT_CAUGHT_UP);
             assertThat(membership.members()).isEqualTo(new Members(List.of(ONE), List.of(THREE)));
-            done(membership.remove(THREE));
-            done(membership.remove(THREE));
+            await(membership.remove(THREE));
+            await(membership.remove(THREE));
             assertThat(membership.members()).isEqualTo(new Members(List.of(ONE), List.of()));
             write(cluster, ONE, "a", 5);
         }
@@ -147,21 +147,25 @@ class MembershipTest {
 
     @Test
     @Timeout(60)
-    void a_second_voter_that_is_lost_as_it_comes_does_not_take_the_leader_along() throws Exception {
-        try (TestCluster cluster = TestCluster.hasty(directory, 1)) {
-            MemberId founder = cluster.awaitLeader();
-            write(cluster, founder, "a", 50);
+    void leader_recovers_after_losing_the_second_voter_while_adding_it() throws Exception {
+        try (TestCluster cluster = TestCluster.withFastElections(directory, 1)) {
+            MemberId firstMember = cluster.awaitLeader();
+            write(cluster, firstMember, "a", 50);
             cluster.startJoiner(TWO);
-            cluster.network.delay(TWO, founder, Duration.ofMillis(100));
+            cluster.network.delay(TWO, firstMember, Duration.ofMillis(100));
             CompletableFuture<Void> added =
-                    cluster.consensus(founder).membership().addVoter(TWO);
-            while (!cluster.consensus(founder).membership().members().voters().contains(TWO)) {
+                    cluster.consensus(firstMember).membership().addVoter(TWO);
+            while (!cluster.consensus(firstMember)
+                    .membership()
+                    .members()
+                    .voters()
+                    .contains(TWO)) {
                 cluster.changes.awaitAny(Duration.ofMillis(1));
             }
-            cluster.network.isolate(TWO); // it counts already, but has not answered since
+            cluster.network.isolate(TWO); // already in the configuration, but has not acknowledged it
             assertThat(failureOf(added)).isEqualTo(MembershipFailure.LEADERSHIP_LOST);
             cluster.network.heal();
-            while (!isWritten(cluster, cluster.awaitLeader())) { // the next leader may change, too
+            while (!tryWrite(cluster, cluster.awaitLeader())) { // leadership may change again
                 cluster.changes.awaitAny(Duration.ofMillis(1));
             }
             cluster.changes.awaitThat(() -> cluster.machine(TWO).commands().contains("after"));
@@ -169,7 +173,7 @@ class MembershipTest {
     }
 
     @Test
-    void only_the_leader_changes_members_and_one_change_at_a_time() throws Exception {
+    void only_the_leader_changes_the_membership_one_change_at_a_time() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, 3)) {
             MemberId leader = cluster.awaitLeader();
             write(cluster, leader, "a", 1);
@@ -181,24 +185,24 @@ class MembershipTest {
             assertThat(failureOf(cluster.consensus(follower).membership().remove(leader)))
                     .isEqualTo(MembershipFailure.NOT_LEADER);
             Membership membership = cluster.consensus(leader).membership();
-            boolean met = false;
-            for (long learner = 10; !met; learner++) {
+            boolean overlapped = false;
+            for (long learner = 10; !overlapped; learner++) {
                 CompletableFuture<Void> slow = membership.addVoter(new MemberId(9));
                 MembershipFailure second = outcomeOf(membership.addLearner(new MemberId(learner)));
                 MembershipFailure first = failureOf(slow);
                 assertThat(first).isIn(MembershipFailure.NOT_CAUGHT_UP, MembershipFailure.BUSY);
-                // Each begins on a thread of its own: the second may be there first, or when the first is over.
-                met = first == MembershipFailure.NOT_CAUGHT_UP && second == MembershipFailure.BUSY;
+                // The changes start on different threads, so retry until the second one overlaps the first.
+                overlapped = first == MembershipFailure.NOT_CAUGHT_UP && second == MembershipFailure.BUSY;
             }
         }
     }
 
     @Test
-    void a_leader_that_removes_itself_hands_over() throws Exception {
+    void leader_that_removes_itself_steps_down() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, 3)) {
             MemberId old = cluster.awaitLeader();
             write(cluster, old, "a", 10);
-            done(cluster.consensus(old).membership().remove(old));
+            await(cluster.consensus(old).membership().remove(old));
             MemberId leader = cluster.awaitLeader(old);
             write(cluster, leader, "b", 10);
             assertThat(cluster.consensus(leader).membership().members().voters())

@@ -24,39 +24,39 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Three members under random cuts, delays, restarts, power cuts, snapshots and transfers, while clients write and read.
- * In the end all members hold the same commands, each at most once, every acknowledged one among them; and no confirmed
- * read has missed a write that was acknowledged before it began.
+ * Runs concurrent reads and writes on three members under random partitions, delays, restarts, power failures,
+ * snapshots and leadership transfers. Checks that all members apply the same commands at most once, that no
+ * acknowledged write is lost, and that no read is stale.
  */
 @Tag("full")
 class NemesisTest {
-    private static final int EVENTS = 30;
+    private static final int FAULTS = 30;
 
-    /** Acknowledgements between two disturbances. */
-    private static final int MOST_WRITES = 300;
+    /** The maximum number of acknowledged writes between two faults. */
+    private static final int MAX_WRITES_PER_FAULT = 300;
 
-    /** So long at most one disturbance may keep the cluster from getting on before the next comes. */
-    private static final Duration STANDSTILL = Duration.ofMillis(500);
+    /** The next fault is injected after this long even if the cluster makes no progress. */
+    private static final Duration MAX_STALL = Duration.ofMillis(500);
 
-    /** So long a client that is refused waits for something to change. */
-    private static final Duration PATIENCE = Duration.ofMillis(5);
+    /** How long a client backs off after a failure. */
+    private static final Duration BACKOFF = Duration.ofMillis(5);
 
-    /** Writes and reads that must succeed once everything is whole again. */
-    private static final int PROGRESS = 100;
+    /** The number of writes and reads that must succeed after all faults are healed. */
+    private static final int REQUIRED_OPERATIONS = 100;
 
     @TempDir
     Path directory;
 
     private final Set<String> acknowledged = ConcurrentHashMap.newKeySet();
     private final List<String> violations = new ArrayList<>();
-    private final AtomicBoolean over = new AtomicBoolean();
+    private final AtomicBoolean finished = new AtomicBoolean();
     private final AtomicInteger confirmedReads = new AtomicInteger();
 
     @Test
     @Timeout(value = 15, unit = TimeUnit.MINUTES)
-    void whatever_happens_nothing_acknowledged_is_lost_and_no_read_is_stale() throws Exception {
+    void random_faults_cause_no_lost_writes_or_stale_reads() throws Exception {
         long seed = Long.getLong("nightjar.seed", System.nanoTime());
-        try (TestCluster cluster = TestCluster.hasty(directory, 3)) {
+        try (TestCluster cluster = TestCluster.withFastElections(directory, 3)) {
             cluster.awaitLeader();
             List<CompletableFuture<Void>> clients = new ArrayList<>();
             for (int i = 0; i < 3; i++) {
@@ -65,10 +65,10 @@ class NemesisTest {
                 clients.add(CompletableFuture.runAsync(() -> read(cluster, client)));
             }
             Random random = new Random(seed);
-            for (int i = 0; i < EVENTS; i++) {
-                disturb(cluster, random);
-                int more = acknowledged.size() + 1 + random.nextInt(MOST_WRITES);
-                cluster.changes.awaitThat(() -> acknowledged.size() >= more, STANDSTILL);
+            for (int i = 0; i < FAULTS; i++) {
+                injectFault(cluster, random);
+                int target = acknowledged.size() + 1 + random.nextInt(MAX_WRITES_PER_FAULT);
+                cluster.changes.awaitThat(() -> acknowledged.size() >= target, MAX_STALL);
             }
             cluster.network.heal();
             for (MemberId member : cluster.members()) {
@@ -76,11 +76,11 @@ class NemesisTest {
                     cluster.start(member);
                 }
             }
-            int writes = acknowledged.size() + PROGRESS;
-            int reads = confirmedReads.get() + PROGRESS;
+            int writes = acknowledged.size() + REQUIRED_OPERATIONS;
+            int reads = confirmedReads.get() + REQUIRED_OPERATIONS;
             cluster.changes.awaitThat(() -> acknowledged.size() >= writes && confirmedReads.get() >= reads);
-            over.set(true);
-            cluster.changes.happened();
+            finished.set(true);
+            cluster.changes.signal();
             for (CompletableFuture<Void> client : clients) {
                 client.get(60, TimeUnit.SECONDS);
             }
@@ -95,11 +95,11 @@ class NemesisTest {
     }
 
     private void write(TestCluster cluster, int client) {
-        for (int i = 0; !over.get(); i++) {
+        for (int i = 0; !finished.get(); i++) {
             String command = "client" + client + "-" + i;
             Consensus consensus = cluster.running(new MemberId(1 + (client + i) % 3));
             if (consensus == null) {
-                cluster.changes.awaitAny(PATIENCE);
+                cluster.changes.awaitAny(BACKOFF);
                 continue;
             }
             boolean done = RecordingStateMachine.propose(consensus, command)
@@ -109,19 +109,19 @@ class NemesisTest {
                     .join();
             if (done) {
                 acknowledged.add(command);
-                cluster.changes.happened();
+                cluster.changes.signal();
             } else {
-                cluster.changes.awaitAny(PATIENCE);
+                cluster.changes.awaitAny(BACKOFF);
             }
         }
     }
 
     private void read(TestCluster cluster, int client) {
         MemberId member = new MemberId(1 + client);
-        while (!over.get()) {
+        while (!finished.get()) {
             Consensus consensus = cluster.running(member);
             if (consensus == null) {
-                cluster.changes.awaitAny(PATIENCE);
+                cluster.changes.awaitAny(BACKOFF);
                 continue;
             }
             RecordingStateMachine machine = cluster.machine(member);
@@ -133,15 +133,15 @@ class NemesisTest {
             missing.removeAll(new HashSet<>(machine.commands()));
             if (confirmed && consensus.equals(cluster.running(member)) && !missing.isEmpty()) {
                 synchronized (violations) {
-                    violations.add(member + " has confirmed a read without " + missing);
+                    violations.add(member + " served a stale read, missing " + missing);
                 }
             }
             confirmedReads.addAndGet(confirmed ? 1 : 0);
-            cluster.changes.awaitAny(PATIENCE);
+            cluster.changes.awaitAny(BACKOFF);
         }
     }
 
-    private static void disturb(TestCluster cluster, Random random) throws Exception {
+    private static void injectFault(TestCluster cluster, Random random) throws Exception {
         List<MemberId> members = cluster.members();
         MemberId one = members.get(random.nextInt(3));
         MemberId other = members.get(random.nextInt(3));

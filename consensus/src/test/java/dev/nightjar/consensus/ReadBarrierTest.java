@@ -15,9 +15,9 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Read barriers of a follower whose leader goes away. */
+/** Tests read barriers on a follower that loses its leader. */
 class ReadBarrierTest {
-    private static final Duration LIMIT = Duration.ofSeconds(20);
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
     @TempDir
     Path directory;
@@ -33,17 +33,17 @@ class ReadBarrierTest {
     }
 
     @Test
-    void the_shutdown_of_the_leader_is_not_reported_as_that_of_the_follower() throws Exception {
-        try (TestCluster cluster = TestCluster.patient(directory, 3)) {
+    void leader_shutdown_is_not_reported_as_a_local_shutdown() throws Exception {
+        try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 3)) {
             MemberId leader = cluster.awaitLeader();
             MemberId follower = followers(cluster, leader).getFirst();
-            cluster.network.isolate(leader); // so that it does not hand over
-            Runnable reopen = cluster.network.portOf(leader);
+            cluster.network.isolate(leader); // prevents a leadership transfer on shutdown
+            Runnable reopen = cluster.network.reopenAction(leader);
             cluster.stop(leader);
             reopen.run();
             cluster.network.heal();
 
-            Throwable failure = catchThrowable(cluster.consensus(follower).readBarrier(LIMIT)::join);
+            Throwable failure = catchThrowable(cluster.consensus(follower).readBarrier(TIMEOUT)::join);
 
             assertThat(failure.getCause())
                     .isInstanceOfSatisfying(
@@ -53,18 +53,18 @@ class ReadBarrierTest {
     }
 
     @Test
-    void a_barrier_that_waits_for_a_silent_leader_passes_under_the_next() throws Exception {
-        try (TestCluster cluster = TestCluster.patient(directory, 3)) {
+    void barrier_pending_on_a_silent_leader_completes_under_the_next_leader() throws Exception {
+        try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 3)) {
             MemberId leader = cluster.awaitLeader();
             List<MemberId> followers = followers(cluster, leader);
             cluster.network.isolate(leader);
             List<CompletableFuture<Long>> barriers = followers.stream()
-                    .map(member -> cluster.consensus(member).readBarrier(LIMIT))
+                    .map(member -> cluster.consensus(member).readBarrier(TIMEOUT))
                     .toList();
 
-            cluster.network.announceEnd(leader, followers);
+            cluster.network.reportExit(leader, followers);
 
-            assertThat(barriers).allSatisfy(barrier -> assertThat(barrier).succeedsWithin(LIMIT));
+            assertThat(barriers).allSatisfy(barrier -> assertThat(barrier).succeedsWithin(TIMEOUT));
         }
     }
 }

@@ -17,7 +17,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** A state machine whose state is the list of all commands. The apply thread changes it; tests wait on it. */
+/** A state machine that records all applied commands. Thread-safe. */
 public class RecordingStateMachine implements StateMachine {
     private final List<String> commands = new ArrayList<>();
     private final List<ConsensusStatus> changes = new ArrayList<>();
@@ -30,17 +30,17 @@ public class RecordingStateMachine implements StateMachine {
         this(() -> {});
     }
 
-    /** @param listener is told of everything that a test may wait for, on the thread where it happens */
+    /** @param listener called on every state change, on the thread that made it */
     public RecordingStateMachine(Runnable listener) {
         this.listener = listener;
     }
 
-    /** A command and what became of it. */
-    public static final class Ticket implements Proposal {
+    /** A proposal whose outcome is a future. */
+    public static final class TestProposal implements Proposal {
         private final CompletableFuture<Long> applied = new CompletableFuture<>();
         private final boolean urgent;
 
-        private Ticket(boolean urgent) {
+        private TestProposal(boolean urgent) {
             this.urgent = urgent;
         }
 
@@ -49,7 +49,7 @@ public class RecordingStateMachine implements StateMachine {
             return urgent;
         }
 
-        /** Completes with the index, or with a {@link ConsensusException}. */
+        /** Returns a future that completes with the entry's index or fails with a {@link ConsensusException}. */
         public CompletableFuture<Long> applied() {
             return applied;
         }
@@ -62,20 +62,18 @@ public class RecordingStateMachine implements StateMachine {
         }
     }
 
-    /** Proposes a command. */
-    public static Ticket propose(Consensus consensus, String command) {
-        return propose(consensus, command, new Ticket(false));
+    public static TestProposal propose(Consensus consensus, String command) {
+        return propose(consensus, command, new TestProposal(false));
     }
 
-    /** Proposes an urgent command. */
-    public static Ticket proposeUrgent(Consensus consensus, String command) {
-        return propose(consensus, command, new Ticket(true));
+    public static TestProposal proposeUrgent(Consensus consensus, String command) {
+        return propose(consensus, command, new TestProposal(true));
     }
 
-    private static Ticket propose(Consensus consensus, String command, Ticket ticket) {
+    private static TestProposal propose(Consensus consensus, String command, TestProposal proposal) {
         byte[] bytes = command.getBytes(StandardCharsets.UTF_8);
-        consensus.propose(ByteBuffer.wrap(bytes), consensus.status().term(), ticket);
-        return ticket;
+        consensus.propose(ByteBuffer.wrap(bytes), consensus.status().term(), proposal);
+        return proposal;
     }
 
     @Override
@@ -88,11 +86,12 @@ public class RecordingStateMachine implements StateMachine {
                     commands.add(command);
                     appliedIndex = entries.index();
                 }
-                if (entries.proposal() instanceof Ticket ticket && !ticket.applied.complete(entries.index())) {
+                if (entries.proposal() instanceof TestProposal proposal
+                        && !proposal.applied.complete(entries.index())) {
                     throw new IllegalStateException("proposal ended twice");
                 }
             }
-            changed();
+            signalChange();
         }
     }
 
@@ -113,22 +112,22 @@ public class RecordingStateMachine implements StateMachine {
         commands.clear();
         commands.addAll(Files.readAllLines(directory.resolve("nested").resolve("commands")));
         appliedIndex = Long.parseLong(Files.readString(directory.resolve("index")));
-        changed();
+        signalChange();
     }
 
     @Override
     public synchronized void leaderChanged(ConsensusStatus status) {
         changes.add(status);
-        changed();
+        signalChange();
     }
 
     @Override
     public synchronized void failed(Throwable cause) {
         failure = cause;
-        changed();
+        signalChange();
     }
 
-    private synchronized void changed() {
+    private synchronized void signalChange() {
         notifyAll();
         listener.run();
     }
@@ -161,9 +160,9 @@ public class RecordingStateMachine implements StateMachine {
         await(() -> this, machine -> machine.failure != null);
     }
 
-    /** Waits until something holds; the test's own time limit ends a wait in vain. */
-    public synchronized <T> void await(Supplier<T> what, Predicate<T> condition) throws InterruptedException {
-        while (!condition.test(what.get())) {
+    /** Waits until a condition holds. Bounded only by the test's timeout. */
+    public synchronized <T> void await(Supplier<T> supplier, Predicate<T> condition) throws InterruptedException {
+        while (!condition.test(supplier.get())) {
             wait(1000);
         }
     }

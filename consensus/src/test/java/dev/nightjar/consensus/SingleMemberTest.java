@@ -32,27 +32,27 @@ class SingleMemberTest {
     }
 
     @Test
-    void a_member_that_is_founded_with_a_state_goes_on_from_there() throws Exception {
+    void bootstrapped_member_keeps_its_initial_state() throws Exception {
         RaftFiles.bootstrap(config(), snapshot -> {
             Path nested = Files.createDirectories(snapshot.resolve("nested"));
             Files.writeString(nested.resolve("commands"), "given\n");
             Files.writeString(snapshot.resolve("index"), Long.toString(RaftFiles.BOOTSTRAP_INDEX));
         });
-        for (int life = 0; life < 2; life++) {
+        for (int run = 0; run < 2; run++) {
             RecordingStateMachine machine = new RecordingStateMachine();
             try (Consensus consensus = start(machine)) {
                 machine.awaitLeading();
-                assertThat(RecordingStateMachine.propose(consensus, "life " + life)
+                assertThat(RecordingStateMachine.propose(consensus, "life " + run)
                                 .applied()
                                 .get())
                         .isGreaterThan(RaftFiles.BOOTSTRAP_INDEX);
-                assertThat(machine.commands()).startsWith("given", "life 0").endsWith("life " + life);
+                assertThat(machine.commands()).startsWith("given", "life 0").endsWith("life " + run);
             }
         }
     }
 
     @Test
-    void a_lone_member_leads_at_once_and_applies_what_is_proposed() throws Exception {
+    void single_member_elects_itself_and_applies_proposals() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine();
         try (Consensus consensus = start(machine)) {
             machine.awaitLeading();

@@ -5,7 +5,7 @@
 package dev.nightjar.consensus;
 
 import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.consensus.jraft.Disks;
+import dev.nightjar.consensus.jraft.MemberDisks;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -18,49 +18,49 @@ import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
-/** Members in one process, numbered from 1. */
+/** An in-process cluster whose members are numbered from 1. */
 final class TestCluster implements AutoCloseable {
-    /** A leader keeps its office although the machine stands still for seconds: most tests count on that. */
-    private static final ConsensusConfig.Timing CALM =
+    /** Keeps the leader stable through pauses of several seconds, which most tests rely on. */
+    private static final ConsensusConfig.Timing STABLE_TIMING =
             new ConsensusConfig.Timing(Duration.ofSeconds(4), Duration.ofMillis(200));
 
-    private static final ConsensusConfig.Timing HASTY =
+    private static final ConsensusConfig.Timing FAST_TIMING =
             new ConsensusConfig.Timing(Duration.ofMillis(800), Duration.ofMillis(80));
 
-    /** Whoever has a leader here has not waited for a timeout. */
-    private static final ConsensusConfig.Timing PATIENT =
+    /** Long enough that any election in a test must have been an early one. */
+    private static final ConsensusConfig.Timing NO_TIMEOUT_TIMING =
             new ConsensusConfig.Timing(Duration.ofMinutes(10), Duration.ofMillis(200));
 
     final LoopbackNetwork network = new LoopbackNetwork();
-    final Changes changes = new Changes();
+    final ChangeSignal changes = new ChangeSignal();
 
-    /** Snapshots that have gone from one member to another, as {@code 1 gave 2} and {@code 2 got from 1}. */
+    /** Completed snapshot transfers, as {@code 1 sent to 2} and {@code 2 received from 1}. */
     final List<String> transfers = new CopyOnWriteArrayList<>();
 
     private final Path directory;
     private final ConsensusConfig.Timing timing;
     private final List<MemberId> voters;
     private final Map<MemberId, Consensus> running = new ConcurrentSkipListMap<>();
-    final Map<MemberId, Disks> disks;
+    final Map<MemberId, MemberDisks> disks;
     private final Map<MemberId, RecordingStateMachine> machines = new ConcurrentSkipListMap<>();
 
     TestCluster(Path directory, int size) throws IOException {
         this(directory, size, new ConcurrentSkipListMap<>());
     }
 
-    /** A cluster that comes back on its disks. */
-    TestCluster(Path directory, int size, Map<MemberId, Disks> disks) throws IOException {
-        this(directory, size, disks, CALM);
+    /** Starts a cluster on existing disks. */
+    TestCluster(Path directory, int size, Map<MemberId, MemberDisks> disks) throws IOException {
+        this(directory, size, disks, STABLE_TIMING);
     }
 
-    /** A cluster that soon has another leader, for tests that do not mind when it has one without need. */
-    static TestCluster hasty(Path directory, int size) throws IOException {
-        return new TestCluster(directory, size, new ConcurrentSkipListMap<>(), HASTY);
+    /** Starts a cluster with a short election timeout, for tests that tolerate spurious elections. */
+    static TestCluster withFastElections(Path directory, int size) throws IOException {
+        return new TestCluster(directory, size, new ConcurrentSkipListMap<>(), FAST_TIMING);
     }
 
-    /** A cluster that never calls an election because of silence. */
-    static TestCluster patient(Path directory, int size) throws IOException {
-        TestCluster cluster = new TestCluster(directory, size, new ConcurrentSkipListMap<>(), PATIENT);
+    /** Starts a cluster whose election timeout never expires. */
+    static TestCluster withoutElectionTimeout(Path directory, int size) throws IOException {
+        TestCluster cluster = new TestCluster(directory, size, new ConcurrentSkipListMap<>(), NO_TIMEOUT_TIMING);
         // Members that start slowly can split the vote, which only the election timeout would resolve.
         cluster.changes.awaitThat(cluster::hasLeader, Duration.ofSeconds(10));
         if (!cluster.hasLeader()) {
@@ -82,7 +82,7 @@ final class TestCluster implements AutoCloseable {
         return running.values().stream().anyMatch(member -> member.status().leading());
     }
 
-    private TestCluster(Path directory, int size, Map<MemberId, Disks> disks, ConsensusConfig.Timing timing)
+    private TestCluster(Path directory, int size, Map<MemberId, MemberDisks> disks, ConsensusConfig.Timing timing)
             throws IOException {
         this.disks = disks;
         this.directory = directory;
@@ -98,14 +98,14 @@ final class TestCluster implements AutoCloseable {
         start(member, voters);
     }
 
-    /** Starts a member that knows nobody and waits to be taken in. */
+    /** Starts a member without a configuration, which waits to be added to the cluster. */
     void startJoiner(MemberId member) throws IOException {
         start(member, List.of());
     }
 
     private void start(MemberId member, List<MemberId> initialVoters) throws IOException {
         Path home = directory.resolve(member.toString());
-        RecordingStateMachine machine = new RecordingStateMachine(changes::happened);
+        RecordingStateMachine machine = new RecordingStateMachine(changes::signal);
         ConsensusConfig config = new ConsensusConfig(
                 member,
                 initialVoters,
@@ -116,12 +116,12 @@ final class TestCluster implements AutoCloseable {
                 true,
                 new ConsensusConfig.Instruments(System::nanoTime, new Transfers(member), FileSystem.real()));
         machines.put(member, machine);
-        Disks disk = disks.computeIfAbsent(member, id -> new Disks());
+        MemberDisks disk = disks.computeIfAbsent(member, id -> new MemberDisks());
         running.put(member, disk.start(config, machine, network.transport(member)));
-        changes.happened();
+        changes.signal();
     }
 
-    /** Notes the snapshots of one member. */
+    /** Records the snapshot transfers of one member. */
     private final class Transfers implements LogObserver {
         private final MemberId self;
 
@@ -137,25 +137,25 @@ final class TestCluster implements AutoCloseable {
 
         @Override
         public Transfer snapshotTo(MemberId follower) {
-            return arrived -> note(arrived, " gave " + follower);
+            return installed -> record(installed, " sent to " + follower);
         }
 
         @Override
         public Transfer snapshotFrom(MemberId leader) {
-            return arrived -> note(arrived, " got from " + leader);
+            return installed -> record(installed, " received from " + leader);
         }
 
-        private void note(boolean arrived, String what) {
-            if (arrived) {
-                transfers.add(self + what);
-                changes.happened();
+        private void record(boolean installed, String description) {
+            if (installed) {
+                transfers.add(self + description);
+                changes.signal();
             }
         }
     }
 
-    /** Stops a member as a power cut does: what it has not synced is gone, or half gone. */
+    /** Simulates a power failure: stops a member and randomly drops or tears its unsynced writes. */
     void cutPower(MemberId member, Random random) {
-        Disks disk = disks.get(member);
+        MemberDisks disk = disks.get(member);
         if (disk != null) {
             disk.cutPower();
             stop(member);
@@ -178,7 +178,7 @@ final class TestCluster implements AutoCloseable {
         return running.containsKey(member);
     }
 
-    /** The member, or null if it does not run. */
+    /** Returns the member, or null if it is not running. */
     @Nullable
     Consensus running(MemberId member) {
         return running.get(member);
@@ -187,7 +187,7 @@ final class TestCluster implements AutoCloseable {
     Consensus consensus(MemberId member) {
         Consensus consensus = running.get(member);
         if (consensus == null) {
-            throw new IllegalStateException(member + " does not run");
+            throw new IllegalStateException(member + " is not running");
         }
         return consensus;
     }
@@ -200,16 +200,16 @@ final class TestCluster implements AutoCloseable {
         return machine;
     }
 
-    /** Waits for a member that leads, other than those that do not count. */
-    MemberId awaitLeader(MemberId... besides) {
+    /** Waits for a leader other than the excluded members. */
+    MemberId awaitLeader(MemberId... excluded) {
         return changes.await(() -> running.entrySet().stream()
-                .filter(entry -> !List.of(besides).contains(entry.getKey())
+                .filter(entry -> !List.of(excluded).contains(entry.getKey())
                         && entry.getValue().status().leading())
                 .map(Map.Entry::getKey)
                 .findFirst());
     }
 
-    /** Waits until all running members have the same commands, {@code count} at least. */
+    /** Waits until all running members have applied the same commands, and at least {@code count} of them. */
     void awaitAgreement(int count) {
         changes.awaitThat(() -> {
             List<List<String>> states = running.keySet().stream()

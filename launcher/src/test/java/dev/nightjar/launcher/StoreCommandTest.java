@@ -248,7 +248,7 @@ class StoreCommandTest {
 
         assertThat(run(Map.of(), "store", "verify", "--data-dir=" + data)).isEqualTo(1);
 
-        assertThat(text(out)).contains("snapshots: 1", "the list of a snapshot's files is missing", "snapshot_3: ");
+        assertThat(text(out)).contains("snapshots: 1", "the snapshot metadata is missing", "snapshot_3: ");
         assertThat(text(out).lines()).last().isEqualTo("damaged: 2 errors");
     }
 

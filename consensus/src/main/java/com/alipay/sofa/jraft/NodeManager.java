@@ -7,7 +7,10 @@ package com.alipay.sofa.jraft;
 import com.alipay.sofa.jraft.util.Endpoint;
 import org.jspecify.annotations.NullMarked;
 
-/** Keeps no table of nodes. The original never forgets a group, and only JRaft's own RPC server looks nodes up. */
+/**
+ * Replaces JRaft's global node registry, which leaks an entry for each group. Only JRaft's own RPC server, which is not
+ * used, looks nodes up.
+ */
 @NullMarked
 public final class NodeManager {
     private static final NodeManager INSTANCE = new NodeManager();

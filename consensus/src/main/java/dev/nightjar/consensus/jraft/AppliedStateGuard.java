@@ -39,8 +39,11 @@ record AppliedStateGuard(Supplier<Applied> lastApplied, LongSupplier currentTerm
         }
     }
 
-    /** Returns false, after stopping the member, if a current leader's request contradicts the applied state. */
-    boolean admits(Message request) {
+    /**
+     * Returns whether a request may be passed to JRaft. If a current leader's request conflicts with the applied state,
+     * stops the member and returns false.
+     */
+    boolean admit(Message request) {
         // Read before the term, which is then at least the term in which the entry was committed.
         Applied applied = lastApplied.get();
         return switch (request) {

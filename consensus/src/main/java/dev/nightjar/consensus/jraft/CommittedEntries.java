@@ -13,12 +13,12 @@ import org.jspecify.annotations.Nullable;
 /** One batch of committed entries as the state machine sees it. Apply thread. */
 final class CommittedEntries implements StateMachine.Entries {
     private final Iterator iterator;
-    private final StateMachineDriver driver;
+    private final JraftStateMachine driver;
     private boolean started;
     private boolean exhausted;
     private @Nullable Proposal proposal;
 
-    CommittedEntries(Iterator iterator, StateMachineDriver driver) {
+    CommittedEntries(Iterator iterator, JraftStateMachine driver) {
         this.iterator = iterator;
         this.driver = driver;
     }
@@ -33,7 +33,7 @@ final class CommittedEntries implements StateMachine.Entries {
         }
         started = true;
         while (iterator.hasNext() && !iterator.getData().hasRemaining()) {
-            step(); // one of our own empty entries, see MembershipChanges
+            step(); // one of our own empty entries, see JraftMembership
         }
         if (!iterator.hasNext()) {
             exhausted = true;
@@ -50,7 +50,6 @@ final class CommittedEntries implements StateMachine.Entries {
         iterator.next();
     }
 
-    /** Whether the state machine has taken all entries. */
     boolean exhausted() {
         return exhausted;
     }

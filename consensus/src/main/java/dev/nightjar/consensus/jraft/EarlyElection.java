@@ -15,7 +15,7 @@ import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.consensus.Transport.Lane;
+import dev.nightjar.consensus.Transport.Channel;
 import dev.nightjar.consensus.log.LogRecord;
 import dev.nightjar.consensus.log.SegmentedLog;
 import java.io.IOException;
@@ -27,86 +27,87 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Calls elections without waiting for the election timeout, which is there to tell a dead leader from a slow one, where
- * there is nothing to tell: the leader's process has ended, or the members have just started.
+ * Starts an election early when the leader is known to be gone: its process has exited, or the cluster has just
+ * started. JRaft would wait for the election timeout, which exists only to distinguish a dead leader from a slow one.
+ * Thread-safe.
  *
  * <pre>
- * the leader's port refuses --> this member stands by it no longer --> would a majority vote for me? --> election
+ * leader's port refuses connections --> shorten the leader lease --> PreVote --> TimeoutNow to self --> election
  * </pre>
  *
- * <p>The others are asked as before any election, and who still hears of the leader says no: a leader that only this
- * member cannot reach stays in office. The members take turns, so that they do not split the votes. Any thread.
+ * <p>Peers that still hear from the leader reject the PreVote, so a leader that only this member cannot reach is not
+ * deposed. Members start at staggered times to avoid split votes.
  */
 final class EarlyElection {
     private static final Logger LOG = LoggerFactory.getLogger(EarlyElection.class);
 
-    /** The others find out some milliseconds sooner or later. */
-    private static final int AGAIN_MILLIS = 40;
+    /** PreVotes are repeated because the peers detect the exit at slightly different times. */
+    private static final int RETRY_MILLIS = 40;
 
-    /** How much later the next member begins: an election takes a fraction of it. */
-    private static final int TURN_MILLIS = 300;
+    /** The delay between one member's start and the next; several times the duration of an election. */
+    private static final int STAGGER_MILLIS = 300;
 
     private final NodeImpl node;
-    private final StateMachineDriver driver;
-    private final MembersView members;
+    private final JraftStateMachine stateMachine;
+    private final MembersView membership;
     private final RequestReceiver receiver;
     private final TaskRunner executor;
     private final int timeoutMillis;
     private final int heartbeatMillis;
     private volatile @Nullable SegmentedLog log;
 
-    /** @param timing the usual one: when it is over, there is an election anyway */
     EarlyElection(
             NodeImpl node,
-            StateMachineDriver driver,
-            MembersView members,
+            JraftStateMachine stateMachine,
+            MembersView membership,
             RequestReceiver receiver,
             TaskRunner executor,
             ConsensusConfig.Timing timing) {
         this.node = node;
-        this.driver = driver;
-        this.members = members;
+        this.stateMachine = stateMachine;
+        this.membership = membership;
         this.receiver = receiver;
         this.executor = executor;
         this.timeoutMillis = Math.toIntExact(timing.election().toMillis());
         this.heartbeatMillis = Math.toIntExact(timing.heartbeat().toMillis());
     }
 
-    /** The member has started. */
-    void open(SegmentedLog newLog) {
+    /** Called once JRaft is running. Campaigns if there is no leader yet. */
+    void start(SegmentedLog newLog) {
         log = newLog;
-        Role role = driver.role();
+        Role role = stateMachine.role();
         if (role.leader() == null) {
-            search(role, members.members().voters());
+            campaign(role, membership.members().voters());
         }
     }
 
-    /** The member stops, and calls no more elections. */
+    /** Stops campaigning. */
     void close() {
         log = null;
     }
 
-    /** A member's process has ended; does nothing unless that is the leader. */
-    synchronized void processEnded(MemberId member) {
-        Role role = driver.role();
+    /** Campaigns if the exited member was the leader. */
+    synchronized void onPeerExit(MemberId member) {
+        Role role = stateMachine.role();
         if (member.equals(role.leader())) {
-            LOG.debug("leader {} of term {} has ended", member, role.term());
-            // Soon this member tells the others, too, that it knows of no leader. The engine gives votes as much time.
+            LOG.debug("leader {} of term {} has exited", member, role.term());
+            // JRaft rejects PreVotes for one election timeout after the leader's last message. Shortening the timeout
+            // lets this member grant them sooner. JRaft also uses it as the timeout of vote requests.
             node.getOptions().setElectionTimeoutMs(heartbeatMillis);
-            later(timeoutMillis, this::roleChanged);
-            search(
+            later(timeoutMillis, this::restoreTimeout);
+            campaign(
                     role,
-                    members.members().voters().stream()
+                    membership.members().voters().stream()
                             .filter(voter -> !voter.equals(member))
                             .toList());
         }
     }
 
     /**
-     * There is a new leader, or the usual way of finding one has begun or would have. The lock keeps a late word of the
-     * old leader's end from shortening the timeout again, as a new leader steps down by it. Held for microseconds.
+     * Restores the election timeout, after a role change or when it would have expired anyway. Synchronized so that a
+     * late report of the old leader's exit cannot shorten it again: a new leader would step down because of it.
      */
-    synchronized void roleChanged() {
+    synchronized void restoreTimeout() {
         node.getOptions().setElectionTimeoutMs(timeoutMillis);
     }
 
@@ -114,48 +115,50 @@ final class EarlyElection {
         executor.executeAfter(millis, task);
     }
 
-    /** @param candidates the voters but for a leader that has ended */
-    private void search(Role before, List<MemberId> candidates) {
-        List<PeerId> inTurn = candidates.stream().sorted().map(PeerIds::peerOf).toList();
-        int turn = inTurn.indexOf(node.getServerId());
-        if (turn >= 0 && inTurn.size() > 1) {
-            later(turn * TURN_MILLIS, () -> ask(before, inTurn, timeoutMillis / AGAIN_MILLIS));
+    /** @param candidates the voters, excluding an exited leader */
+    private void campaign(Role initialRole, List<MemberId> candidates) {
+        List<PeerId> ordered = candidates.stream().sorted().map(PeerIds::peerOf).toList();
+        int position = ordered.indexOf(node.getServerId());
+        if (position >= 0 && ordered.size() > 1) {
+            later(position * STAGGER_MILLIS, () -> requestPreVotes(initialRole, ordered, timeoutMillis / RETRY_MILLIS));
         }
     }
 
-    private void ask(Role before, List<PeerId> candidates, int times) {
+    private void requestPreVotes(Role initialRole, List<PeerId> candidates, int attemptsLeft) {
         LogId last = lastEntry();
-        if (times == 0 || last == null || !driver.role().equals(before)) {
+        if (attemptsLeft == 0 || last == null || !stateMachine.role().equals(initialRole)) {
             return;
         }
         try {
-            ask(before.term(), last, candidates);
-            later(AGAIN_MILLIS, () -> ask(before, candidates, times - 1));
+            requestPreVotes(initialRole.term(), last, candidates);
+            later(RETRY_MILLIS, () -> requestPreVotes(initialRole, candidates, attemptsLeft - 1));
         } catch (RejectedExecutionException e) {
-            LOG.debug("the engine has stopped meanwhile", e);
+            LOG.debug("JRaft has shut down", e);
         }
     }
 
-    private void ask(long term, LogId last, List<PeerId> candidates) {
-        Round round = new Round(term, members.members().voters().size() / 2);
-        RequestVoteRequest.Builder question = RequestVoteRequest.newBuilder()
+    private void requestPreVotes(long term, LogId last, List<PeerId> candidates) {
+        PreVoteRound round =
+                new PreVoteRound(term, membership.members().voters().size() / 2);
+        RequestVoteRequest.Builder builder = RequestVoteRequest.newBuilder()
                 .setPreVote(true)
                 .setGroupId(node.getGroupId())
                 .setServerId(node.getServerId().toString())
                 .setTerm(term + 1)
                 .setLastLogIndex(last.getIndex())
                 .setLastLogTerm(last.getTerm());
-        for (PeerId other : candidates) {
-            if (!other.equals(node.getServerId())) {
-                RequestVoteRequest request =
-                        question.setPeerId(other.toString()).build();
+        for (PeerId peer : candidates) {
+            if (!peer.equals(node.getServerId())) {
+                RequestVoteRequest request = builder.setPeerId(peer.toString()).build();
                 var _ = node.getRpcService()
-                        .invokeWithDone(other.getEndpoint(), request, round.answer(), timeoutMillis);
+                        .invokeWithDone(peer.getEndpoint(), request, round.newCallback(), timeoutMillis);
             }
         }
     }
 
-    /** Null if it cannot be read: then the usual election has to do. */
+    /**
+     * Returns the ID of the last log entry, or null if it is unavailable, which leaves the election to JRaft's timer.
+     */
     private @Nullable LogId lastEntry() {
         SegmentedLog current = log;
         if (current == null) {
@@ -163,46 +166,46 @@ final class EarlyElection {
         }
         try {
             LogRecord last = current.read(current.lastIndex());
-            return last == null ? driver.snapshot() : new LogId(last.index(), last.term());
+            return last == null ? stateMachine.snapshot() : new LogId(last.index(), last.term());
         } catch (IOException e) {
-            LOG.warn("no early election", e);
+            LOG.warn("failed to read the last log entry; skipping the early election", e);
             return null;
         }
     }
 
-    /** One time of asking. */
-    private final class Round {
+    /** Counts the grants of one round of PreVotes. */
+    private final class PreVoteRound {
         private final long term;
-        private final AtomicInteger missing;
+        private final AtomicInteger missingGrants;
 
-        /** @param needed how many others have to agree */
-        Round(long term, int needed) {
+        /** @param requiredGrants the number of grants required from other members */
+        PreVoteRound(long term, int requiredGrants) {
             this.term = term;
-            missing = new AtomicInteger(needed);
+            missingGrants = new AtomicInteger(requiredGrants);
         }
 
-        RpcResponseClosureAdapter<RequestVoteResponse> answer() {
+        RpcResponseClosureAdapter<RequestVoteResponse> newCallback() {
             return new RpcResponseClosureAdapter<>() {
                 @Override
                 public void run(Status status) {
-                    if (status.isOk() && getResponse().getGranted() && missing.decrementAndGet() == 0) {
-                        elect(term);
+                    if (status.isOk() && getResponse().getGranted() && missingGrants.decrementAndGet() == 0) {
+                        startElection(term);
                     }
                 }
             };
         }
     }
 
-    /** The engine calls an election at once when somebody, as a rule a leader that hands over, tells it to. */
-    private void elect(long term) {
-        roleChanged();
+    /** Makes JRaft start an election by sending it a TimeoutNow request, as in a leadership transfer. */
+    private void startElection(long term) {
+        restoreTimeout();
         String self = node.getServerId().toString();
-        TimeoutNowRequest now = TimeoutNowRequest.newBuilder()
+        TimeoutNowRequest request = TimeoutNowRequest.newBuilder()
                 .setGroupId(node.getGroupId())
                 .setServerId(self)
                 .setPeerId(self)
                 .setTerm(term)
                 .build();
-        var _ = receiver.receive(PeerIds.memberOf(node.getServerId()), Lane.CONTROL, PeerMessages.encode(now));
+        var _ = receiver.receive(PeerIds.memberOf(node.getServerId()), Channel.CONTROL, PeerMessages.encode(request));
     }
 }

@@ -12,8 +12,8 @@ import java.time.Duration;
 import java.util.function.LongSupplier;
 
 /**
- * Keeps a member from leading by dropping messages, which Raft tolerates. JRaft itself cannot be asked to step down: it
- * may be blocked on the disk with its node lock held. Thread-safe.
+ * Prevents a member from leading by dropping messages, which Raft tolerates. JRaft cannot be asked to step down
+ * instead, because it may be blocked on the disk while holding its node lock. Thread-safe.
  */
 final class Eligibility {
     private final LongSupplier nanoClock;
@@ -38,7 +38,7 @@ final class Eligibility {
         return eligible;
     }
 
-    boolean maySend(Message request) {
+    boolean canSend(Message request) {
         if (eligible) {
             return true;
         }
@@ -47,7 +47,7 @@ final class Eligibility {
                 : !(request instanceof RequestVoteRequest);
     }
 
-    boolean mayReceive(Message request) {
+    boolean canReceive(Message request) {
         return eligible || !(request instanceof TimeoutNowRequest);
     }
 }

@@ -63,7 +63,7 @@ final class Founding {
     }
 
     private static void log(ConsensusConfig config) throws IOException {
-        FileSystem files = config.instruments().disk();
+        FileSystem files = config.environment().fileSystem();
         files.createDirectoriesDurably(config.snapshotDirectory());
         VoteStorage vote =
                 VoteStorage.open(new StateFile(files, config.snapshotDirectory().resolve("vote"), true), failure -> {});
@@ -71,7 +71,11 @@ final class Founding {
             throw new IOException("cannot write the vote in " + config.snapshotDirectory());
         }
         LogOptions options = new LogOptions(
-                config.limits().segmentBytes(), true, config.instruments().ticker(), LogObserver.NONE, Runnable::run);
+                config.limits().segmentBytes(),
+                true,
+                config.environment().nanoClock(),
+                LogObserver.NONE,
+                Runnable::run);
         files.createDirectoriesDurably(config.logDirectory());
         try (SegmentedLog log = SegmentedLog.open(files, config.logDirectory(), options, entry -> {})) {
             log.reset(RaftFiles.BOOTSTRAP_INDEX + 1);

@@ -21,32 +21,32 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The files of a snapshot as far as they have arrived. They outlast a broken connection and a restart, and each is
- * named by what it holds, not by the snapshot: the leader's next one shares most files with its last. Used by one
- * thread at a time, as the engine fetches or saves one snapshot at a time.
+ * The download area for snapshot files. Downloads resume after a disconnect or restart. Files are named by content ID
+ * rather than by snapshot, because consecutive snapshots share most of their files. Not thread-safe; JRaft downloads or
+ * saves one snapshot at a time.
  *
- * <p>Each piece is synced before the next is written. So the disk never has much to write while somebody's log waits
- * for it, and after a loss of power only the last piece is in doubt.
+ * <p>Each chunk is synced before the next is written. This keeps log fsyncs from queuing behind a large write-back, and
+ * means that a power failure can tear only the last chunk.
  */
 final class IncomingFiles {
     private static final Logger LOG = LoggerFactory.getLogger(IncomingFiles.class);
-    private static final String PARTIAL = ".part";
+    private static final String PARTIAL_SUFFIX = ".part";
 
     private final Path directory;
     private final boolean fsync;
 
     /**
-     * A file that is to arrive.
+     * A file to download.
      *
-     * @param name its path inside the snapshot
-     * @param id is the same only for files of the same bytes
+     * @param name its path within the snapshot
+     * @param id equal only for files with identical content
      * @param bytes its size
      */
-    record Wanted(String name, UUID id, long bytes) {}
+    record RemoteFile(String name, UUID id, long bytes) {}
 
-    /** Where the bytes come from. */
+    /** Reads the remote files. */
     interface Source {
-        /** What a file has from an offset on: {@link RequestReceiver#MAX_CHUNK_BYTES} at most, nothing at its end. */
+        /** Returns up to one chunk starting at {@code offset}, or an empty buffer at the end of the file. */
         ByteBuffer read(String name, long offset) throws IOException;
     }
 
@@ -56,78 +56,79 @@ final class IncomingFiles {
     }
 
     /**
-     * Removes all other files.
+     * Prepares to download the given files, and deletes all others.
      *
-     * @return how many bytes have yet to arrive
-     * @throws IOException also if the disk has no room for them
+     * @return the number of bytes that remain to be downloaded
+     * @throws IOException on an I/O error, or if there is not enough free space
      */
-    long expect(List<Wanted> files) throws IOException {
+    long prepare(List<RemoteFile> files) throws IOException {
         OwnerOnlyFiles.createDirectories(directory);
         Set<Path> kept = new HashSet<>();
-        long missing = 0;
-        for (Wanted file : files) {
-            kept.add(complete(file));
-            kept.add(partial(file));
-            missing += file.bytes - arrivedBytes(file);
+        long missingBytes = 0;
+        for (RemoteFile file : files) {
+            kept.add(completePath(file));
+            kept.add(partialPath(file));
+            missingBytes += file.bytes - downloadedBytes(file);
         }
-        removeAllBut(kept);
-        long usable = directory.toFile().getUsableSpace(); // 0 may mean that the file system does not tell
-        if (usable != 0 && usable < missing) {
+        deleteAllExcept(kept);
+        long freeBytes = directory.toFile().getUsableSpace(); // 0 may mean unknown
+        if (freeBytes != 0 && freeBytes < missingBytes) {
             clear();
-            throw new IOException("the disk has room for " + usable + " bytes, the snapshot needs " + missing);
+            throw new IOException("not enough free space for the snapshot: " + missingBytes + " bytes needed, "
+                    + freeBytes + " available");
         }
-        return missing;
+        return missingBytes;
     }
 
-    /** Fetches what is missing of a file, and returns where it is. Nobody may change it. */
-    Path fetch(Wanted file, Source source) throws IOException {
-        if (Files.exists(complete(file))) {
-            return complete(file);
+    /** Downloads the missing part of a file and returns its local path. The file must not be modified. */
+    Path download(RemoteFile file, Source source) throws IOException {
+        if (Files.exists(completePath(file))) {
+            return completePath(file);
         }
-        long offset = arrivedBytes(file);
+        long offset = downloadedBytes(file);
         try (FileChannel out =
-                OwnerOnlyFiles.open(partial(file), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+                OwnerOnlyFiles.open(partialPath(file), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
             while (offset < file.bytes) {
-                ByteBuffer piece = source.read(file.name, offset);
-                if (!piece.hasRemaining() || piece.remaining() > file.bytes - offset) {
+                ByteBuffer chunk = source.read(file.name, offset);
+                if (!chunk.hasRemaining() || chunk.remaining() > file.bytes - offset) {
                     throw new IOException("the leader's file " + file.name + " does not have " + file.bytes + " bytes");
                 }
-                offset = write(piece, out, offset);
+                offset = write(chunk, out, offset);
             }
         }
-        return Files.move(partial(file), complete(file), StandardCopyOption.ATOMIC_MOVE);
+        return Files.move(partialPath(file), completePath(file), StandardCopyOption.ATOMIC_MOVE);
     }
 
-    /** Returns where the piece ends. */
-    private long write(ByteBuffer piece, FileChannel out, long offset) throws IOException {
+    /** Writes and syncs a chunk, and returns its end offset. */
+    private long write(ByteBuffer chunk, FileChannel out, long offset) throws IOException {
         try {
             long end = offset;
-            while (piece.hasRemaining()) {
-                end += out.write(piece, end);
+            while (chunk.hasRemaining()) {
+                end += out.write(chunk, end);
             }
             if (fsync) {
                 out.force(false);
             }
             return end;
         } catch (IOException e) {
-            clear(); // it may be the last room that the disk has
+            clear(); // the disk may be full
             throw e;
         }
     }
 
-    /** Removes all files. What cannot be removed takes room, but is in nobody's way. */
+    /** Deletes all files. A failure is only logged, because leftovers merely waste space. */
     void clear() {
         try {
             if (Files.exists(directory)) {
-                removeAllBut(Set.of());
+                deleteAllExcept(Set.of());
                 Files.delete(directory);
             }
         } catch (IOException e) {
-            LOG.warn("could not remove what was fetched of a snapshot: {}", e.toString());
+            LOG.warn("failed to delete downloaded snapshot files: {}", e.toString());
         }
     }
 
-    private void removeAllBut(Set<Path> kept) throws IOException {
+    private void deleteAllExcept(Set<Path> kept) throws IOException {
         try (Stream<Path> all = Files.list(directory)) {
             for (Path other : all.filter(path -> !kept.contains(path)).toList()) {
                 Files.delete(other);
@@ -135,17 +136,17 @@ final class IncomingFiles {
         }
     }
 
-    private long arrivedBytes(Wanted file) {
-        return Files.exists(complete(file))
+    private long downloadedBytes(RemoteFile file) {
+        return Files.exists(completePath(file))
                 ? file.bytes
-                : Math.max(0, partial(file).toFile().length() - RequestReceiver.MAX_CHUNK_BYTES);
+                : Math.max(0, partialPath(file).toFile().length() - RequestReceiver.MAX_CHUNK_BYTES);
     }
 
-    private Path complete(Wanted file) {
+    private Path completePath(RemoteFile file) {
         return directory.resolve(file.id.toString());
     }
 
-    private Path partial(Wanted file) {
-        return directory.resolve(file.id + PARTIAL);
+    private Path partialPath(RemoteFile file) {
+        return directory.resolve(file.id + PARTIAL_SUFFIX);
     }
 }

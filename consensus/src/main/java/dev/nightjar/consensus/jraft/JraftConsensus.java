@@ -43,7 +43,7 @@ import org.slf4j.LoggerFactory;
 public final class JraftConsensus implements Consensus {
     private static final Logger LOG = LoggerFactory.getLogger(JraftConsensus.class);
 
-    /** Each member of the process gets its own group id, by which {@link EngineTasks} finds its threads. */
+    /** Each member of the process gets its own group id, by which {@link JraftTasks} finds its threads. */
     private static final AtomicLong GROUPS = new AtomicLong();
 
     /** How long {@link #close} waits for the last proposals to be told that they failed. */
@@ -51,12 +51,12 @@ public final class JraftConsensus implements Consensus {
 
     private final ConsensusConfig config;
     private final Transport transport;
-    private final OwnLog ownLog = new OwnLog();
-    private final StateMachineDriver driver;
+    private final DurableIndex ownLog = new DurableIndex();
+    private final JraftStateMachine driver;
     private final RequestReceiver receiver;
     private final ProposalWindow window;
     private final ProposalWindow urgentWindow;
-    private final FairVoter node;
+    private final JraftNode node;
     private final MembersView members;
     private final ReadBarriers barriers;
     private final LeadershipTransfer transfer;
@@ -90,28 +90,28 @@ public final class JraftConsensus implements Consensus {
         this.executor = new TaskRunner(threads, "nightjar-raft");
         this.config = config;
         this.transport = transport;
-        this.driver = new StateMachineDriver(stateMachine, config.self(), ownLog, this::appliedStatus);
+        this.driver = new JraftStateMachine(stateMachine, config.self(), ownLog, this::appliedStatus);
         this.eligibility = new Eligibility(
                 System::nanoTime, Duration.ofMillis(config.timing().election().toMillis() / 2));
         this.receiver = new RequestReceiver(
                 executor,
-                config.instruments().logObserver(),
+                config.environment().logObserver(),
                 new CopyPace(driver::committedIndex),
-                new Backlog(config.limits().backlogBytes(), this::engineAppliedIndex));
+                new ApplyBacklog(config.limits().backlogBytes(), this::engineAppliedIndex));
         this.window = new ProposalWindow(
                 config.limits().proposalsInFlight(), config.limits().proposalBytesInFlight());
         this.urgentWindow = new ProposalWindow(
                 ConsensusConfig.Limits.MAX_URGENT_PROPOSALS_IN_FLIGHT,
                 config.limits().proposalBytesInFlight());
         PeerId self = PeerIds.peerOf(config.self());
-        this.node = new FairVoter("nightjar-" + GROUPS.incrementAndGet(), self, executor);
+        this.node = new JraftNode("nightjar-" + GROUPS.incrementAndGet(), self, executor);
         this.members = new MembersView(node, self, executor);
         Duration limit = config.timing().election().plus(config.timing().election());
         this.barriers = new ReadBarriers(node, driver, members, executor, this::isStopped, limit);
         this.transfer = new LeadershipTransfer(node, executor, limit);
         this.snapshots = new SnapshotRequests(node, driver, executor, this::isStopped);
         this.earlyElection = new EarlyElection(node, driver, members, receiver, executor, config.timing());
-        this.membership = new MembershipChanges(
+        this.membership = new JraftMembership(
                 node, members, executor, () -> driver.role().leader(), this::lackWhenVoting, this::isStopped);
     }
 
@@ -131,7 +131,7 @@ public final class JraftConsensus implements Consensus {
     public static Consensus start(LogLoader log, StateMachine stateMachine, Transport transport) throws IOException {
         try (log) {
             ConsensusConfig config = log.config();
-            FileSystem voteFiles = config.instruments().disk();
+            FileSystem voteFiles = config.environment().fileSystem();
             voteFiles.createDirectoriesDurably(config.snapshotDirectory());
             return start(log, stateMachine, transport, voteFiles);
         }
@@ -176,25 +176,25 @@ public final class JraftConsensus implements Consensus {
         vote.check(opened);
         SnapshotFiles.check(config.snapshotDirectory(), opened.firstIndex());
         StateMachine.Applied applied = stateMachine.lastApplied();
-        long snapshotIndex = SnapshotFiles.newest(config.snapshotDirectory());
+        long snapshotIndex = SnapshotFiles.latestIndex(config.snapshotDirectory());
         AppliedStateGuard.checkLog(applied, opened, snapshotIndex);
-        receiver.guardWith(new AppliedStateGuard(stateMachine::lastApplied, vote::getTerm, this::fail)::admits);
+        receiver.guardWith(new AppliedStateGuard(stateMachine::lastApplied, vote::getTerm, this::fail)::admit);
         long patience = config.timing().election().toMillis();
-        CommitNews commitNews = new CommitNews(
+        CommitNotifier commitNews = new CommitNotifier(
                 (follower, news) -> {
-                    var _ = PeerRpcClient.send(transport, follower, Transport.Lane.LOG, news, patience);
+                    var _ = RequestSender.send(transport, follower, Transport.Channel.LOG, news, patience);
                 },
                 () -> {
                     var _ = barriers.next(); // which is a round of heartbeats
                 });
-        MemberOptions options = EngineSettings.of(config, transport, commitNews, executor);
+        MemberOptions options = JraftOptions.of(config, transport, commitNews, executor);
         long minLastIndex = applied.index() > snapshotIndex ? applied.index() : 0;
         LogStorageAdapter storage = new LogStorageAdapter(
-                opened, found.configurations(), driver::failing, members, ownLog::grown, minLastIndex);
+                opened, found.configurations(), driver::failing, members, ownLog::onAppend, minLastIndex);
         options.setServiceFactory(new StorageFactory(storage, vote, stateMachine));
         activities = List.of(storage.activity(), vote.activity(), driver.activity());
-        options.setSendFilter(eligibility::maySend);
-        receiver.setFilter(eligibility::mayReceive);
+        options.setSendFilter(eligibility::canSend);
+        receiver.setFilter(eligibility::canReceive);
         options.setClosed(executor::isClosed);
         options.setFsm(driver);
         driver.connect(this::roleChanged, members::refreshSoon, commitNews::committed, this::stop);
@@ -208,13 +208,13 @@ public final class JraftConsensus implements Consensus {
         if (members.isLearner()) {
             node.startElectionTimer();
         }
-        receiver.open(new SnapshotMemory(node, driver::snapshot), this::takeHere, earlyElection::processEnded);
-        earlyElection.open(opened);
+        receiver.open(new SnapshotMemory(node, driver::snapshot), this::takeHere, earlyElection::onPeerExit);
+        earlyElection.start(opened);
     }
 
     private boolean initialize(MemberOptions options) throws IOException {
         try {
-            boolean running = ScopedValue.where(EngineTasks.OWNER, new EngineTasks.Owner(threads, executor))
+            boolean running = ScopedValue.where(JraftTasks.OWNER, new JraftTasks.Owner(threads, executor))
                     .call(() -> node.init(options));
             initialized = true;
             return running;
@@ -229,10 +229,10 @@ public final class JraftConsensus implements Consensus {
         }
         led = role.leading();
         members.refresh();
-        transfer.roleChanged(role);
-        earlyElection.roleChanged();
+        transfer.onRoleChange(role);
+        earlyElection.restoreTimeout();
         if (role.leader() != null) {
-            barriers.leaderChanged();
+            barriers.onLeaderChange();
         }
     }
 
@@ -279,7 +279,7 @@ public final class JraftConsensus implements Consensus {
                 return ProposalFailure.NOT_LEADER;
             }
             ProposalWindow share = proposal.isUrgent() ? urgentWindow : window;
-            if (!share.tryEnter(size)) {
+            if (!share.tryAcquire(size)) {
                 return ProposalFailure.OVERLOADED;
             }
             node.propose(new Task(command, new ProposalClosure(proposal, size, share), term));
@@ -346,7 +346,7 @@ public final class JraftConsensus implements Consensus {
 
     @Override
     public CompletableFuture<Void> transferLeadership(MemberId target) {
-        return isStopped() ? stoppedFuture() : transfer.to(target);
+        return isStopped() ? stoppedFuture() : transfer.transferTo(target);
     }
 
     @Override
@@ -394,7 +394,7 @@ public final class JraftConsensus implements Consensus {
             closeLog();
             executor.close();
             threads.join();
-            EngineTasks.unregister(node.getGroupId());
+            JraftTasks.unregister(node.getGroupId());
             if (interrupted) {
                 Thread.currentThread().interrupt();
             }

@@ -30,17 +30,21 @@ final class LastMember {
 
     /** See {@link RaftFiles#forceNewCluster}. */
     static void make(ConsensusConfig config, List<ByteBuffer> commands) throws IOException {
-        FileSystem files = config.instruments().disk();
+        FileSystem files = config.environment().fileSystem();
         files.createDirectoriesDurably(config.snapshotDirectory());
         VoteStorage vote =
                 VoteStorage.open(new StateFile(files, config.snapshotDirectory().resolve("vote"), true), failure -> {});
         LogOptions options = new LogOptions(
-                config.limits().segmentBytes(), true, config.instruments().ticker(), LogObserver.NONE, Runnable::run);
+                config.limits().segmentBytes(),
+                true,
+                config.environment().nanoClock(),
+                LogObserver.NONE,
+                Runnable::run);
         files.createDirectoriesDurably(config.logDirectory());
         try (SegmentedLog log = SegmentedLog.open(files, config.logDirectory(), options, entry -> {})) {
             vote.check(log);
             SnapshotFiles.check(config.snapshotDirectory(), log.firstIndex());
-            long snapshot = SnapshotFiles.newest(config.snapshotDirectory());
+            long snapshot = SnapshotFiles.latestIndex(config.snapshotDirectory());
             if (log.lastIndex() < snapshot) {
                 // A snapshot of the leader's had just arrived.
                 log.reset(snapshot + 1);

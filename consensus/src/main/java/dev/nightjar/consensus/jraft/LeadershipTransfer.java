@@ -15,36 +15,42 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** Hands leadership over, one transfer at a time. Any thread; {@link #roleChanged} comes on the apply thread. */
+/**
+ * Transfers leadership, one transfer at a time. JRaft only starts a transfer, so the outcome is derived from the
+ * following role changes. Thread-safe.
+ */
 final class LeadershipTransfer {
     private final NodeImpl node;
     private final TaskRunner executor;
-    private final Duration limit;
+    private final Duration timeout;
     private final AtomicReference<@Nullable Attempt> current = new AtomicReference<>();
 
-    LeadershipTransfer(NodeImpl node, TaskRunner executor, Duration limit) {
+    LeadershipTransfer(NodeImpl node, TaskRunner executor, Duration timeout) {
         this.node = node;
         this.executor = executor;
-        this.limit = limit;
+        this.timeout = timeout;
     }
 
-    /** A transfer under way. */
     private record Attempt(MemberId target, CompletableFuture<Void> done) {}
 
-    /** Completes when this member follows {@code target}; fails if it leads on, or if nobody is heard of in time. */
-    CompletableFuture<Void> to(MemberId target) {
+    /**
+     * Starts a transfer. The future completes when this member follows {@code target}, and fails if another member wins
+     * or no leader is elected in time.
+     */
+    CompletableFuture<Void> transferTo(MemberId target) {
         Attempt attempt = new Attempt(target, new CompletableFuture<>());
         if (!current.compareAndSet(null, attempt)) {
             return CompletableFuture.failedFuture(
-                    new ConsensusException(ProposalFailure.OVERLOADED, "another transfer is under way"));
+                    new ConsensusException(ProposalFailure.OVERLOADED, "another transfer is in progress"));
         }
         var _ = attempt.done.whenComplete((_, _) -> current.compareAndSet(attempt, null));
         executor.execute(() -> begin(attempt));
-        return executor.orTimeout(attempt.done, limit)
+        return executor.orTimeout(attempt.done, timeout)
                 .exceptionallyCompose(failure -> CompletableFuture.failedFuture(
                         failure instanceof ConsensusException
                                 ? failure
-                                : new ConsensusException(ProposalFailure.LEADERSHIP_LOST, "no leader in time")));
+                                : new ConsensusException(
+                                        ProposalFailure.LEADERSHIP_LOST, "timed out waiting for the new leader")));
     }
 
     private void begin(Attempt attempt) {
@@ -59,8 +65,8 @@ final class LeadershipTransfer {
         }
     }
 
-    /** Somebody leads, or nobody. */
-    void roleChanged(Role role) {
+    /** Completes the current transfer once a leader is known. */
+    void onRoleChange(Role role) {
         Attempt attempt = current.get();
         if (attempt == null) {
             return;
@@ -68,8 +74,8 @@ final class LeadershipTransfer {
         if (attempt.target.equals(role.leader())) {
             attempt.done.complete(null);
         } else if (role.leader() != null) {
-            attempt.done.completeExceptionally(
-                    new ConsensusException(ProposalFailure.LEADERSHIP_LOST, "member " + role.leader() + " leads"));
+            attempt.done.completeExceptionally(new ConsensusException(
+                    ProposalFailure.LEADERSHIP_LOST, "member " + role.leader() + " became the leader"));
         }
     }
 }

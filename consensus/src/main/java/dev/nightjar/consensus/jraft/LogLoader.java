@@ -76,7 +76,7 @@ public final class LogLoader implements AutoCloseable {
         if (!Files.isDirectory(config.logDirectory())) {
             awaitAllowed();
         }
-        FileSystem files = config.instruments().disk();
+        FileSystem files = config.environment().fileSystem();
         files.createDirectoriesDurably(config.logDirectory());
         return files;
     }
@@ -114,8 +114,8 @@ public final class LogLoader implements AutoCloseable {
                 new LogOptions(
                         config.limits().segmentBytes(),
                         config.fsync(),
-                        config.instruments().ticker(),
-                        config.instruments().logObserver(),
+                        config.environment().nanoClock(),
+                        config.environment().logObserver(),
                         this::runHelper),
                 entry -> configurations.add(LogStorageAdapter.toEntry(entry)));
         return new Opened(log, configurations);
@@ -123,7 +123,7 @@ public final class LogLoader implements AutoCloseable {
 
     /** See {@link LogLoader#end}. */
     public long end() throws IOException {
-        return Math.max(lastIndex(), SnapshotFiles.newest(config.snapshotDirectory()));
+        return Math.max(lastIndex(), SnapshotFiles.latestIndex(config.snapshotDirectory()));
     }
 
     private long lastIndex() throws IOException {

@@ -26,8 +26,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Our log as the engine wants to see it. Changed by the engine's log thread, read by any thread. Every error is final:
- * it is reported once to {@code onFailure}, and the answer to the engine makes it stop.
+ * Adapts {@link SegmentedLog} to JRaft's {@link LogStorage}. Written by JRaft's log thread and read by any thread.
+ * Every error is fatal: it is reported to the failure listener, and the return value makes JRaft stop the node.
  */
 final class LogStorageAdapter implements LogStorage {
     private static final Logger LOG = LoggerFactory.getLogger(LogStorageAdapter.class);
@@ -43,19 +43,18 @@ final class LogStorageAdapter implements LogStorage {
     private final Activity writing = new Activity("log write");
     private final long appliedAtStart;
 
-    /** The last one appended: the engine asks for it again before it sends or takes the next. */
-    private volatile @Nullable Newest newest;
+    /** The last appended entry, cached because JRaft reads it back before each send or append. */
+    private volatile @Nullable CachedEntry lastAppended;
 
-    /** The engine changes numbers in its entries, so the index stands beside. */
-    private record Newest(long index, LogEntry entry) {}
+    /** JRaft mutates the IDs of its entries, so the index is stored separately. */
+    private record CachedEntry(long index, LogEntry entry) {}
 
     /**
      * Wraps an open log.
      *
-     * @param configurations the configuration entries that were found in it
-     * @param members is told of configurations
-     * @param onGrowth called when there are more entries
-     * @param appliedAtStart entries up to this index must never be truncated; JRaft protects only those it applied itself
+     * @param configurations the configuration entries found during recovery
+     * @param appliedAtStart entries up to this index must never be truncated; JRaft protects only those applied since
+     *     it started
      */
     LogStorageAdapter(
             SegmentedLog log,
@@ -89,7 +88,7 @@ final class LogStorageAdapter implements LogStorage {
 
     @Override
     public void shutdown() {
-        // Whoever opened the log closes it.
+        // The log is closed by its owner.
     }
 
     @Override
@@ -104,7 +103,7 @@ final class LogStorageAdapter implements LogStorage {
 
     @Override
     public @Nullable LogEntry getEntry(long index) {
-        Newest last = newest;
+        CachedEntry last = lastAppended;
         if (last != null && last.index == index) {
             return last.entry;
         }
@@ -119,7 +118,7 @@ final class LogStorageAdapter implements LogStorage {
 
     @Override
     @Deprecated
-    @SuppressWarnings("InlineMeSuggester") // the engine's interface has it so
+    @SuppressWarnings("InlineMeSuggester") // deprecated by JRaft's interface
     public long getTerm(long index) {
         LogEntry entry = getEntry(index);
         return entry == null ? 0 : entry.getId().getTerm();
@@ -139,12 +138,12 @@ final class LogStorageAdapter implements LogStorage {
                 members.appended(entry);
             }
         }
-        if (!succeeds(() -> log.append(records))) {
+        if (!tryWrite(() -> log.append(records))) {
             return 0;
         }
         LogEntry last = entries.getLast();
-        newest = dataOf(last).remaining() <= QuickNode.SHORT_BYTES
-                ? new Newest(last.getId().getIndex(), last)
+        lastAppended = dataOf(last).remaining() <= QuickNode.SHORT_BYTES
+                ? new CachedEntry(last.getId().getIndex(), last)
                 : null;
         onGrowth.run();
         return entries.size();
@@ -152,14 +151,14 @@ final class LogStorageAdapter implements LogStorage {
 
     @Override
     public boolean truncatePrefix(long firstIndexKept) {
-        return succeeds(() -> log.truncatePrefix(firstIndexKept));
+        return tryWrite(() -> log.truncatePrefix(firstIndexKept));
     }
 
     @Override
     public boolean truncateSuffix(long lastIndexKept) {
         members.truncated(lastIndexKept);
-        newest = null;
-        return succeeds(() -> {
+        lastAppended = null;
+        return tryWrite(() -> {
             if (lastIndexKept < appliedAtStart) {
                 throw new LostStateException("the leader replaces the entries after " + lastIndexKept + ", but entry "
                         + appliedAtStart + " was applied: they have different histories");
@@ -170,18 +169,18 @@ final class LogStorageAdapter implements LogStorage {
 
     @Override
     public boolean reset(long nextLogIndex) {
-        newest = null;
-        return succeeds(() -> log.reset(nextLogIndex));
+        lastAppended = null;
+        return tryWrite(() -> log.reset(nextLogIndex));
     }
 
     Activity activity() {
         return writing;
     }
 
-    private boolean succeeds(Step step) {
+    private boolean tryWrite(Write write) {
         writing.begin();
         try {
-            step.run();
+            write.run();
             return true;
         } catch (IOException | RuntimeException e) {
             LOG.error("the consensus log failed", e);
@@ -192,7 +191,7 @@ final class LogStorageAdapter implements LogStorage {
         }
     }
 
-    /** The log's form of an entry of the engine. */
+    /** Converts a JRaft entry to a log record. */
     static LogRecord toRecord(LogEntry entry) {
         LogId id = entry.getId();
         return switch (entry.getType()) {
@@ -209,7 +208,7 @@ final class LogStorageAdapter implements LogStorage {
         return data == null ? LogEntry.EMPTY_DATA : data;
     }
 
-    /** The engine's form of an entry of the log. */
+    /** Converts a log record to a JRaft entry. */
     static LogEntry toEntry(LogRecord entry) {
         LogEntry result = new LogEntry(
                 switch (entry.type()) {
@@ -229,8 +228,7 @@ final class LogStorageAdapter implements LogStorage {
         return result;
     }
 
-    /** A change of the log. */
-    private interface Step {
+    private interface Write {
         void run() throws IOException;
     }
 }

@@ -19,18 +19,18 @@ import java.util.function.Predicate;
 final class MemberOptions extends NodeOptions {
     private final Transport transport;
     private final LogEnds logEnds = new LogEnds();
-    private final CommitNews commitNews;
-    private final Heartbeats heartbeats;
+    private final CommitNotifier commitNews;
+    private final HeartbeatMonitor heartbeats;
     private final LogObserver observer;
     private final LongSupplier nanoClock;
     private Predicate<Message> sendFilter = _ -> true;
     private BooleanSupplier closed = () -> false;
     private final SendWindow sendWindow;
 
-    MemberOptions(ConsensusConfig config, Transport transport, CommitNews commitNews) {
-        observer = config.instruments().logObserver();
-        nanoClock = config.instruments().ticker();
-        heartbeats = new Heartbeats(config.timing().heartbeat().toNanos(), nanoClock, observer);
+    MemberOptions(ConsensusConfig config, Transport transport, CommitNotifier commitNews) {
+        observer = config.environment().logObserver();
+        nanoClock = config.environment().nanoClock();
+        heartbeats = new HeartbeatMonitor(config.timing().heartbeat().toNanos(), nanoClock, observer);
         sendWindow =
                 new SendWindow(config.limits().backlogBytes(), config.timing().election());
         setRaftOptions(sendWindow);
@@ -68,11 +68,11 @@ final class MemberOptions extends NodeOptions {
         return sendWindow;
     }
 
-    Heartbeats heartbeats() {
+    HeartbeatMonitor heartbeats() {
         return heartbeats;
     }
 
-    CommitNews commitNews() {
+    CommitNotifier commitNews() {
         return commitNews;
     }
 

@@ -26,7 +26,7 @@ final class MembersView {
     /** The engine takes a snapshot's configuration over right after the state machine has loaded it. */
     private static final long SNAPSHOT_MILLIS = 200;
 
-    private final FairVoter node;
+    private final JraftNode node;
     private final PeerId self;
     private final TaskRunner executor;
 
@@ -41,7 +41,7 @@ final class MembersView {
     private volatile boolean voter;
     private volatile Members members = new Members(List.of(), List.of());
 
-    MembersView(FairVoter node, PeerId self, TaskRunner executor) {
+    MembersView(JraftNode node, PeerId self, TaskRunner executor) {
         this.node = node;
         this.self = self;
         this.executor = executor;

@@ -11,7 +11,7 @@ import dev.nightjar.consensus.MemberId;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Names members for the engine, which thinks in hosts and ports: host {@code m<member id>}, port 1. */
+/** Maps member IDs to JRaft peer IDs, which must be a host and port: host {@code m<member ID>}, port 1. */
 final class PeerIds {
     private static final String PREFIX = "m";
     private static final int PORT = 1;
@@ -30,7 +30,7 @@ final class PeerIds {
         return MemberId.parse(endpoint.getIp().substring(PREFIX.length()));
     }
 
-    /** The member, or null for the engine's "nobody". */
+    /** Returns the member ID, or null for a null or empty peer. */
     static @Nullable MemberId memberOrNull(@Nullable PeerId peer) {
         return peer == null || peer.isEmpty() ? null : memberOf(peer);
     }

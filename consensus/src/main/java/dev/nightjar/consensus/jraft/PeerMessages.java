@@ -25,7 +25,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.consensus.Transport;
-import dev.nightjar.consensus.Transport.Lane;
+import dev.nightjar.consensus.Transport.Channel;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
@@ -33,77 +33,79 @@ import java.util.Map;
 import java.util.zip.CRC32C;
 
 /**
- * The engine's messages as bytes: CRC32C of the rest (4 bytes), number of the kind (1 byte), protobuf. The checksum is
- * there because TCP's is weak and entries travel far.
+ * Encodes JRaft's RPC messages: a CRC32C of the remainder (4 bytes), the message type (1 byte) and the protobuf. The
+ * checksum protects log entries from corruption that TCP's weak checksum misses.
  */
 final class PeerMessages {
     private static final int HEADER_BYTES = 5;
 
     /** A message up to this size is cheap to parse whatever it contains. */
-    private static final int UNCHECKED_BYTES = 512;
+    private static final int MAX_UNCHECKED_BYTES = 512;
 
     private PeerMessages() {}
 
-    /** The kinds of message. The numbers are the wire format: never reuse one. */
-    private enum Kind {
-        ERROR_RESPONSE(0, ErrorResponse.getDefaultInstance(), Lane.CONTROL),
-        APPEND_ENTRIES(1, AppendEntriesRequest.getDefaultInstance(), Lane.LOG),
-        APPEND_ENTRIES_RESPONSE(2, AppendEntriesResponse.getDefaultInstance(), Lane.LOG),
-        REQUEST_VOTE(3, RequestVoteRequest.getDefaultInstance(), Lane.CONTROL),
-        REQUEST_VOTE_RESPONSE(4, RequestVoteResponse.getDefaultInstance(), Lane.CONTROL),
-        TIMEOUT_NOW(5, TimeoutNowRequest.getDefaultInstance(), Lane.CONTROL),
-        TIMEOUT_NOW_RESPONSE(6, TimeoutNowResponse.getDefaultInstance(), Lane.CONTROL),
-        READ_INDEX(7, ReadIndexRequest.getDefaultInstance(), Lane.CONTROL),
-        READ_INDEX_RESPONSE(8, ReadIndexResponse.getDefaultInstance(), Lane.CONTROL),
-        INSTALL_SNAPSHOT(9, InstallSnapshotRequest.getDefaultInstance(), Lane.FILES),
-        INSTALL_SNAPSHOT_RESPONSE(10, InstallSnapshotResponse.getDefaultInstance(), Lane.FILES),
-        GET_FILE(11, GetFileRequest.getDefaultInstance(), Lane.FILES),
-        GET_FILE_RESPONSE(12, GetFileResponse.getDefaultInstance(), Lane.FILES);
+    /** The message types. The numbers are part of the wire format and must not be reused. */
+    private enum Type {
+        ERROR_RESPONSE(0, ErrorResponse.getDefaultInstance(), Channel.CONTROL),
+        APPEND_ENTRIES(1, AppendEntriesRequest.getDefaultInstance(), Channel.LOG),
+        APPEND_ENTRIES_RESPONSE(2, AppendEntriesResponse.getDefaultInstance(), Channel.LOG),
+        REQUEST_VOTE(3, RequestVoteRequest.getDefaultInstance(), Channel.CONTROL),
+        REQUEST_VOTE_RESPONSE(4, RequestVoteResponse.getDefaultInstance(), Channel.CONTROL),
+        TIMEOUT_NOW(5, TimeoutNowRequest.getDefaultInstance(), Channel.CONTROL),
+        TIMEOUT_NOW_RESPONSE(6, TimeoutNowResponse.getDefaultInstance(), Channel.CONTROL),
+        READ_INDEX(7, ReadIndexRequest.getDefaultInstance(), Channel.CONTROL),
+        READ_INDEX_RESPONSE(8, ReadIndexResponse.getDefaultInstance(), Channel.CONTROL),
+        INSTALL_SNAPSHOT(9, InstallSnapshotRequest.getDefaultInstance(), Channel.FILES),
+        INSTALL_SNAPSHOT_RESPONSE(10, InstallSnapshotResponse.getDefaultInstance(), Channel.FILES),
+        GET_FILE(11, GetFileRequest.getDefaultInstance(), Channel.FILES),
+        GET_FILE_RESPONSE(12, GetFileResponse.getDefaultInstance(), Channel.FILES);
 
-        private static final Map<Class<?>, Kind> BY_CLASS = new HashMap<>();
-        private static final Kind[] BY_NUMBER = values();
+        private static final Map<Class<?>, Type> BY_CLASS = new HashMap<>();
+        private static final Type[] BY_NUMBER = values();
 
         static {
-            for (Kind kind : BY_NUMBER) {
-                BY_CLASS.put(kind.example.getClass(), kind);
+            for (Type type : BY_NUMBER) {
+                BY_CLASS.put(type.prototype.getClass(), type);
             }
         }
 
         private final byte number;
-        private final Message example;
-        private final Lane lane;
+        private final Message prototype;
+        private final Channel channel;
 
-        Kind(int number, Message example, Lane lane) {
+        Type(int number, Message prototype, Channel channel) {
             this.number = (byte) number;
-            this.example = example;
-            this.lane = lane;
+            this.prototype = prototype;
+            this.channel = channel;
         }
 
-        static Kind of(Message message) {
-            Kind kind = BY_CLASS.get(message.getClass());
-            if (kind == null) {
-                throw new IllegalArgumentException("the engine never sends " + message.getClass());
+        static Type of(Message message) {
+            Type type = BY_CLASS.get(message.getClass());
+            if (type == null) {
+                throw new IllegalArgumentException("unsupported message type " + message.getClass());
             }
-            return kind;
+            return type;
         }
     }
 
     /**
-     * The lane on which a request travels. Heartbeats refer only to acknowledged entries, so they can overtake those in
+     * Returns the channel for a request. Heartbeats refer only to acknowledged entries, so they may overtake those in
      * flight.
      */
-    static Lane laneOf(Message request) {
+    static Channel channelOf(Message request) {
         boolean isHeartbeat =
                 request instanceof AppendEntriesRequest append && append.getEntriesCount() == 0 && !append.hasData();
-        return isHeartbeat ? Lane.CONTROL : Kind.of(request).lane;
+        return isHeartbeat ? Channel.CONTROL : Type.of(request).channel;
     }
 
-    /** Whether an encoded message claims to be an AppendEntries request. */
+    /** Returns whether an encoded message has the AppendEntries type, without validating it. */
     static boolean isAppend(ByteBuffer bytes) {
-        return bytes.remaining() >= HEADER_BYTES && bytes.get(bytes.position() + 4) == Kind.APPEND_ENTRIES.number;
+        return bytes.remaining() >= HEADER_BYTES && bytes.get(bytes.position() + 4) == Type.APPEND_ENTRIES.number;
     }
 
-    /** Whether a leader asks where to go on with entries. The engine marks that by data of no bytes. */
+    /**
+     * Returns whether a request is a probe for the follower's match index, which JRaft marks with an empty data field.
+     */
     static boolean isProbe(Message request) {
         return request instanceof AppendEntriesRequest append && append.getEntriesCount() == 0 && append.hasData();
     }
@@ -114,16 +116,20 @@ final class PeerMessages {
             throw new IllegalArgumentException("message of " + size + " bytes");
         }
         byte[] bytes = new byte[HEADER_BYTES + size];
-        bytes[4] = Kind.of(message).number;
+        bytes[4] = Type.of(message).number;
         try {
             message.writeTo(CodedOutputStream.newInstance(bytes, HEADER_BYTES, size));
         } catch (IOException e) {
-            throw new IllegalStateException("an array has no input or output errors", e);
+            throw new IllegalStateException("failed to serialize to a byte array", e);
         }
         return ByteBuffer.wrap(bytes).putInt(0, checksum(ByteBuffer.wrap(bytes)));
     }
 
-    /** Reads a message without its unknown fields; throws if a single bit is wrong or a limit is exceeded. */
+    /**
+     * Decodes a message, discarding unknown fields.
+     *
+     * @throws InvalidProtocolBufferException if the message is malformed, fails its checksum or exceeds a parsing limit
+     */
     static Message decode(ByteBuffer bytes) throws InvalidProtocolBufferException {
         ByteBuffer message = bytes.slice();
         if (message.remaining() < HEADER_BYTES || message.getInt(0) != checksum(message)) {
@@ -131,16 +137,16 @@ final class PeerMessages {
                     "message of " + message.remaining() + " bytes with a wrong checksum");
         }
         int number = message.get(4);
-        if (number < 0 || number >= Kind.BY_NUMBER.length) {
-            throw new InvalidProtocolBufferException("message of unknown kind " + number);
+        if (number < 0 || number >= Type.BY_NUMBER.length) {
+            throw new InvalidProtocolBufferException("unknown message type " + number);
         }
-        Message example = Kind.BY_NUMBER[number].example;
+        Message prototype = Type.BY_NUMBER[number].prototype;
         message.position(HEADER_BYTES);
-        if (message.remaining() > UNCHECKED_BYTES) {
-            PeerMessageLimits.check(example.getDescriptorForType(), toInput(message));
+        if (message.remaining() > MAX_UNCHECKED_BYTES) {
+            PeerMessageLimits.check(prototype.getDescriptorForType(), toInput(message));
         }
         Message decoded =
-                DiscardUnknownFieldsParser.wrap(example.getParserForType()).parseFrom(toInput(message));
+                DiscardUnknownFieldsParser.wrap(prototype.getParserForType()).parseFrom(toInput(message));
         if (decoded instanceof AppendEntriesRequest request) {
             checkEntryLengths(request);
         }
@@ -159,7 +165,7 @@ final class PeerMessages {
         }
     }
 
-    /** What a message holds of entries or files stays in its buffer, which nobody changes any more. */
+    /** Entry and file data alias the buffer, which must not be modified afterwards. */
     private static CodedInputStream toInput(ByteBuffer message) {
         CodedInputStream input = UnsafeByteOperations.unsafeWrap(message).newCodedInput();
         input.enableAliasing(true);

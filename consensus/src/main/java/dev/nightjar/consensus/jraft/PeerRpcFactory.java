@@ -22,7 +22,7 @@ public final class PeerRpcFactory implements RaftRpcFactory {
 
     @Override
     public RpcClient createRpcClient(@Nullable ConfigHelper<RpcClient> helper) {
-        PeerRpcClient client = new PeerRpcClient();
+        RequestSender client = new RequestSender();
         if (helper != null) {
             helper.config(client);
         }

@@ -30,7 +30,7 @@ final class ProposalClosure implements Closure {
     /** The entry is being applied; the proposal goes with it. */
     Proposal deliver() {
         if (ended.compareAndSet(false, true)) {
-            window.leave(size);
+            window.release(size);
         }
         return proposal;
     }
@@ -43,7 +43,7 @@ final class ProposalClosure implements Closure {
     /** Ends the proposal, unless it has ended. */
     void fail(ProposalFailure failure) {
         if (ended.compareAndSet(false, true)) {
-            window.leave(size);
+            window.release(size);
             proposal.failed(failure);
         }
     }

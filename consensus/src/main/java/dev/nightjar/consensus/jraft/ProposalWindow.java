@@ -7,14 +7,14 @@ package dev.nightjar.consensus.jraft;
 import java.time.Duration;
 
 /**
- * Counts proposals from their entry until they are applied or failed, so that the engine's queues never fill. Any
- * thread.
+ * Limits the number and size of proposals that are not yet applied or failed, so that JRaft's queues never fill.
+ * Thread-safe.
  */
 final class ProposalWindow {
     private final int maxCount;
     private final long maxBytes;
 
-    /** Guarded by this, as is {@link #bytes}; held for a few instructions. */
+    /** Guarded by this, as is {@link #bytes}. */
     private int count;
 
     private long bytes;
@@ -24,8 +24,8 @@ final class ProposalWindow {
         this.maxBytes = maxBytes;
     }
 
-    /** Takes room for a proposal; false if there is none. */
-    synchronized boolean tryEnter(int size) {
+    /** Reserves capacity for a proposal. Returns false if the window is full. */
+    synchronized boolean tryAcquire(int size) {
         if (count == maxCount || bytes + size > maxBytes) {
             return false;
         }
@@ -34,8 +34,7 @@ final class ProposalWindow {
         return true;
     }
 
-    /** Gives the room back. */
-    synchronized void leave(int size) {
+    synchronized void release(int size) {
         count--;
         bytes -= size;
         if (count == 0) {
@@ -43,10 +42,10 @@ final class ProposalWindow {
         }
     }
 
-    /** Waits until no proposal is under way; false if some still are after {@code limit}. */
-    synchronized boolean awaitEmpty(Duration limit) throws InterruptedException {
+    /** Waits until no proposal is in flight. Returns false on timeout. */
+    synchronized boolean awaitEmpty(Duration timeout) throws InterruptedException {
         for (int i = 0; count > 0 && i < 10; i++) {
-            wait(limit.toMillis() / 10);
+            wait(timeout.toMillis() / 10);
         }
         return count == 0;
     }

@@ -72,7 +72,7 @@ class QuickNode extends NodeImpl {
         proposals = new SerialExecutor(
                 executor,
                 ConsensusConfig.Limits.MAX_PROPOSALS_IN_FLIGHT + ConsensusConfig.Limits.MAX_URGENT_PROPOSALS_IN_FLIGHT);
-        EngineTasks.register(group, executor);
+        JraftTasks.register(group, executor);
     }
 
     /**
@@ -114,7 +114,7 @@ class QuickNode extends NodeImpl {
             return false;
         }
         writeLock.unlock(); // the step takes the lock where it needs it, and gives it back where it must not have it
-        EngineTasks.runWithTasks(step);
+        JraftTasks.runInline(step);
         return true;
     }
 }

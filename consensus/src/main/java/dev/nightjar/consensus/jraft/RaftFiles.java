@@ -43,7 +43,7 @@ public final class RaftFiles {
     }
 
     public static List<Path> listSnapshots(Path directory) throws IOException {
-        return SnapshotFiles.all(directory);
+        return SnapshotFiles.list(directory);
     }
 
     /** See {@link RaftFiles#checkSnapshots}. */

@@ -18,95 +18,95 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Read barriers. Any thread.
+ * Implements linearizable reads with JRaft's ReadIndex. Thread-safe.
  *
- * <p>The only voter needs no round of heartbeats: nobody else can have acknowledged anything, and it acknowledges an
- * entry after it has applied it, so what it has applied covers every acknowledged entry.
+ * <p>At most one ReadIndex round is in flight, and all readers that arrive during it share the next one. A reader must
+ * not join the current round, whose index may have been fixed before the reader arrived.
  *
- * <p>Otherwise one round is under way at a time, and all readers that come meanwhile share the next one. A reader must
- * not join the round under way: that one may have fixed its index before the reader came.
+ * <p>A sole voter skips the round. No other member can have acknowledged a write, and it acknowledges writes only after
+ * applying them.
  */
 final class ReadBarriers {
     private static final byte[] NO_CONTEXT = {};
 
-    /** No timer of the engine's own: a round has one deadline, here. */
+    /** Disables JRaft's timeout, because the round's own timeout covers all attempts. */
     private static final long NO_TIMEOUT = -1;
 
-    /** A new leader has to commit an entry first; that takes about a round trip and a sync. */
+    /** A new leader must first commit an entry of its term, which takes about a round trip and an fsync. */
     private static final long RETRY_MILLIS = 10;
 
     private final NodeImpl node;
-    private final StateMachineDriver driver;
-    private final MembersView members;
+    private final JraftStateMachine stateMachine;
+    private final MembersView membership;
     private final TaskRunner executor;
     private final BooleanSupplier stopped;
-    private final Duration limit;
+    private final Duration timeout;
 
-    /** Guarded by this, as is {@link #waiting}. */
-    private @Nullable CompletableFuture<Long> running;
+    /** Guarded by this, as is {@link #nextRound}. */
+    private @Nullable CompletableFuture<Long> currentRound;
 
-    private @Nullable CompletableFuture<Long> waiting;
+    private @Nullable CompletableFuture<Long> nextRound;
 
     ReadBarriers(
             NodeImpl node,
-            StateMachineDriver driver,
-            MembersView members,
+            JraftStateMachine stateMachine,
+            MembersView membership,
             TaskRunner executor,
             BooleanSupplier stopped,
-            Duration limit) {
+            Duration timeout) {
         this.node = node;
-        this.driver = driver;
-        this.members = members;
+        this.stateMachine = stateMachine;
+        this.membership = membership;
         this.executor = executor;
         this.stopped = stopped;
-        this.limit = limit;
+        this.timeout = timeout;
     }
 
-    /** A barrier for a reader that comes now. */
+    /** Returns a barrier that covers all entries acknowledged before this call. */
     CompletableFuture<Long> next() {
-        if (members.isSoleVoter() && driver.role().leading()) {
-            return CompletableFuture.completedFuture(driver.appliedIndex());
+        if (membership.isSoleVoter() && stateMachine.role().leading()) {
+            return CompletableFuture.completedFuture(stateMachine.appliedIndex());
         }
         CompletableFuture<Long> started;
         synchronized (this) {
-            if (running != null) {
-                if (waiting == null) {
-                    waiting = new CompletableFuture<>();
+            if (currentRound != null) {
+                if (nextRound == null) {
+                    nextRound = new CompletableFuture<>();
                 }
-                return waiting.copy();
+                return nextRound.copy();
             }
             started = new CompletableFuture<>();
-            running = started;
+            currentRound = started;
         }
-        begin(started);
+        startRound(started);
         return started.copy();
     }
 
-    /** Asks a new leader at once: the old one may never respond to the round in progress. */
-    void leaderChanged() {
+    /** Retries the current round with the new leader, because the old one may never respond. */
+    void onLeaderChange() {
         CompletableFuture<Long> round;
         synchronized (this) {
-            round = running;
+            round = currentRound;
         }
         if (round != null) {
             executor.execute(() -> attempt(round));
         }
     }
 
-    private void begin(CompletableFuture<Long> round) {
-        var _ = executor.orTimeout(round, limit).whenComplete((_, _) -> ended());
+    private void startRound(CompletableFuture<Long> round) {
+        var _ = executor.orTimeout(round, timeout).whenComplete((_, _) -> onRoundComplete());
         attempt(round);
     }
 
-    private void ended() {
+    private void onRoundComplete() {
         CompletableFuture<Long> next;
         synchronized (this) {
-            next = waiting;
-            waiting = null;
-            running = next;
+            next = nextRound;
+            nextRound = null;
+            currentRound = next;
         }
         if (next != null) {
-            begin(next);
+            startRound(next);
         }
     }
 
@@ -115,7 +115,7 @@ final class ReadBarriers {
             node.readIndex(ReadOnlyOption.ReadOnlySafe, NO_CONTEXT, new ReadIndexClosure(NO_TIMEOUT) {
                 @Override
                 public void run(Status status, long index, byte[] context) {
-                    answered(round, status, index);
+                    onReadIndex(round, status, index);
                 }
             });
         } catch (RuntimeException e) {
@@ -124,9 +124,9 @@ final class ReadBarriers {
         }
     }
 
-    private void answered(CompletableFuture<Long> round, Status status, long index) {
+    private void onReadIndex(CompletableFuture<Long> round, Status status, long index) {
         if (status.isOk()) {
-            round.complete(Math.max(index, driver.appliedIndex()));
+            round.complete(Math.max(index, stateMachine.appliedIndex()));
         } else if (status.getRaftError() == RaftError.EAGAIN) {
             executor.executeAfter(RETRY_MILLIS, () -> {
                 if (!round.isDone()) {
@@ -135,11 +135,11 @@ final class ReadBarriers {
             });
         } else {
             round.completeExceptionally(
-                    new ConsensusException(failureOf(status), "no read barrier: " + status.getErrorMsg()));
+                    new ConsensusException(failureOf(status), "read barrier failed: " + status.getErrorMsg()));
         }
     }
 
-    /** The status does not tell whose shutdown it reports: a follower gets the leader's. */
+    /** Maps a JRaft status. A shutdown status alone is ambiguous, because a follower also receives the leader's. */
     private ProposalFailure failureOf(Status status) {
         if (stopped.getAsBoolean()) {
             return ProposalFailure.STOPPED;

@@ -26,7 +26,7 @@ import dev.nightjar.common.SerialExecutor;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Transport;
-import dev.nightjar.consensus.Transport.Lane;
+import dev.nightjar.consensus.Transport.Channel;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -42,20 +42,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes requests of other members and gives them to the engine: those of one member's log lane in order, all others
- * side by side. Off the transport's threads, except for heartbeats and short ones of the log lane.
+ * Decodes and validates requests from peers and passes them to JRaft, replacing JRaft's RPC server. Thread-safe.
+ *
+ * <p>A peer's requests on the log channel are handled in order, and all others concurrently. Heartbeats and small
+ * appends run on the transport's thread if that cannot block; everything else runs on the executor.
  */
 final class RequestReceiver implements Transport.Receiver {
     private static final Logger LOG = LoggerFactory.getLogger(RequestReceiver.class);
 
-    /** Twice what a leader has in flight, see SendWindow. */
-    static final int LOG_REQUESTS_PER_MEMBER = 512;
+    /** Twice the number of messages that {@link SendWindow} allows in flight. */
+    static final int MAX_LOG_REQUESTS = 512;
 
-    /** Members have one each, as a rule; a fixed number, as anybody on the port of members may name many. */
-    private static final int LOG_LANES = 64;
+    /**
+     * Senders are hashed onto a fixed number of queues, because a client of the peer port can claim any number of
+     * member IDs.
+     */
+    private static final int LOG_QUEUES = 64;
 
-    /** Votes, heartbeats, barriers and chunks that are being answered; a cluster of seven needs a few dozen. */
-    static final int OTHER_REQUESTS = 256;
+    /** The limit on concurrent requests on the other channels. A seven-member cluster needs a few dozen. */
+    static final int MAX_OTHER_REQUESTS = 256;
 
     /**
      * Chunks of snapshot files; what members ask for. Less than half a region of the heap, but large,
@@ -66,43 +71,38 @@ final class RequestReceiver implements Transport.Receiver {
     private final Executor executor;
     private final LogObserver observer;
     private final CopyPace copyPace;
-    private final Backlog backlog;
-    private final List<SerialExecutor> logLanes;
-    private final Semaphore others = new Semaphore(OTHER_REQUESTS);
-    private final AtomicLong nonsense = new AtomicLong();
-    private final AtomicLong failures = new AtomicLong();
-    private volatile @Nullable RaftServerService engine;
+    private final ApplyBacklog backlog;
+    private final List<SerialExecutor> logQueues;
+    private final Semaphore otherPermits = new Semaphore(MAX_OTHER_REQUESTS);
+    private final AtomicLong malformedRequests = new AtomicLong();
+    private final AtomicLong failedRequests = new AtomicLong();
+    private volatile @Nullable RaftServerService service;
     private volatile Predicate<Message> filter = _ -> true;
-    private volatile Shortcut shortcut = (_, _) -> false;
-    private volatile Consumer<MemberId> obituaries = _ -> {};
+    private volatile InlineDispatcher inlineDispatcher = (_, _) -> false;
+    private volatile Consumer<MemberId> exitListener = _ -> {};
     private volatile Predicate<Message> guard = _ -> true;
 
-    /** Takes a request on the transport's thread, if that does not hold it up. */
-    interface Shortcut {
-        /** Returns false if the request has to be taken on another thread. */
-        boolean tryHere(MemberId from, Runnable request);
+    /** Runs a request handler on the transport's thread if that cannot block. */
+    interface InlineDispatcher {
+        /** Returns false, without running the handler, if it must run on another thread. */
+        boolean tryRunInline(MemberId from, Runnable request);
     }
 
-    RequestReceiver(Executor executor, LogObserver observer, CopyPace copyPace, Backlog backlog) {
+    RequestReceiver(Executor executor, LogObserver observer, CopyPace copyPace, ApplyBacklog backlog) {
         this.backlog = backlog;
         this.observer = observer;
         this.copyPace = copyPace;
         this.executor = executor;
-        this.logLanes = Stream.generate(() -> new SerialExecutor(executor, LOG_REQUESTS_PER_MEMBER))
-                .limit(LOG_LANES)
+        this.logQueues = Stream.generate(() -> new SerialExecutor(executor, MAX_LOG_REQUESTS))
+                .limit(LOG_QUEUES)
                 .toList();
     }
 
-    /**
-     * Opens the door; requests before are refused.
-     *
-     * @param newShortcut for small requests of the log lane
-     * @param newObituaries is told which member's process has ended
-     */
-    void open(RaftServerService newEngine, Shortcut newShortcut, Consumer<MemberId> newObituaries) {
-        shortcut = newShortcut;
-        obituaries = newObituaries;
-        engine = newEngine;
+    /** Starts accepting requests. Earlier ones are rejected. */
+    void open(RaftServerService newService, InlineDispatcher newInlineDispatcher, Consumer<MemberId> newExitListener) {
+        inlineDispatcher = newInlineDispatcher;
+        exitListener = newExitListener;
+        service = newService;
     }
 
     /** Sets which requests reach JRaft; the others are rejected. */
@@ -115,160 +115,163 @@ final class RequestReceiver implements Transport.Receiver {
         guard = newGuard;
     }
 
-    /** Closes the door. */
+    /** Rejects all further requests. */
     void close() {
-        engine = null;
+        service = null;
     }
 
     @Override
-    public void processEnded(MemberId member) {
-        if (engine != null) {
-            obituaries.accept(member);
+    public void onPeerExit(MemberId member) {
+        if (service != null) {
+            exitListener.accept(member);
         }
     }
 
     @Override
-    public CompletableFuture<ByteBuffer> receive(MemberId from, Lane lane, ByteBuffer request) {
-        Answer answer = new Answer();
-        RaftServerService current = engine;
+    public CompletableFuture<ByteBuffer> receive(MemberId from, Channel channel, ByteBuffer request) {
+        ResponseContext context = new ResponseContext();
+        RaftServerService current = service;
         if (current == null) {
-            answer.refuse(RaftError.EHOSTDOWN, "not running");
-            return answer.response;
+            context.reject(RaftError.EHOSTDOWN, "not running");
+            return context.response;
         }
         try {
-            switch (lane) {
+            switch (channel) {
                 case LOG -> {
-                    SerialExecutor inOrder = logLanes.get(Math.floorMod(from.hashCode(), LOG_LANES));
-                    Runnable task = () -> handle(current, from, request, answer);
+                    SerialExecutor queue = logQueues.get(Math.floorMod(from.hashCode(), LOG_QUEUES));
+                    Runnable task = () -> handle(current, from, request, context);
                     if (request.remaining() > QuickNode.SHORT_BYTES
-                            || !inOrder.tryRunInline(() -> shortcut.tryHere(from, task))) {
-                        inOrder.execute(task);
+                            || !queue.tryRunInline(() -> inlineDispatcher.tryRunInline(from, task))) {
+                        queue.execute(task);
                     }
                 }
                 case CONTROL, FILES -> {
-                    if (!others.tryAcquire()) {
-                        throw new RejectedExecutionException("more than " + OTHER_REQUESTS + " requests");
+                    if (!otherPermits.tryAcquire()) {
+                        throw new RejectedExecutionException("more than " + MAX_OTHER_REQUESTS + " requests");
                     }
-                    var _ = answer.response.whenComplete((_, _) -> others.release());
-                    Runnable task = () -> handle(current, from, request, answer);
+                    var _ = context.response.whenComplete((_, _) -> otherPermits.release());
+                    Runnable task = () -> handle(current, from, request, context);
                     boolean isHeartbeat =
                             PeerMessages.isAppend(request) && request.remaining() <= QuickNode.SHORT_BYTES;
-                    if (!isHeartbeat || !shortcut.tryHere(from, task)) {
+                    if (!isHeartbeat || !inlineDispatcher.tryRunInline(from, task)) {
                         executor.execute(task);
                     }
                 }
             }
         } catch (RejectedExecutionException e) {
-            answer.refuse(RaftError.EBUSY, "busy");
+            context.reject(RaftError.EBUSY, "busy");
         }
-        return answer.response;
+        return context.response;
     }
 
-    private void handle(RaftServerService current, MemberId from, ByteBuffer request, Answer answer) {
+    private void handle(RaftServerService current, MemberId from, ByteBuffer request, ResponseContext context) {
         try {
-            Message response = dispatch(current, from, PeerMessages.decode(request), answer);
+            Message response = dispatch(current, from, PeerMessages.decode(request), context);
             if (response != null) {
-                answer.sendResponse(response);
+                context.sendResponse(response);
             }
         } catch (InvalidProtocolBufferException e) {
-            if (isWorthALine(nonsense)) {
-                LOG.warn("member {} sent nonsense; requests of that kind so far: {}", from, nonsense, e);
+            if (shouldLog(malformedRequests)) {
+                LOG.warn("malformed request from member {} ({} so far)", from, malformedRequests, e);
             }
-            answer.refuse(RaftError.EREQUEST, "bad request");
+            context.reject(RaftError.EREQUEST, "bad request");
         } catch (RuntimeException | Error e) {
-            if (engine == null) {
-                LOG.debug("a request of member {} came too late", from, e);
-            } else if (isWorthALine(failures)) {
-                LOG.error("could not handle a request of member {}; such failures so far: {}", from, failures, e);
+            if (service == null) {
+                LOG.debug("request from member {} failed during shutdown", from, e);
+            } else if (shouldLog(failedRequests)) {
+                LOG.error("failed to handle a request from member {} ({} so far)", from, failedRequests, e);
             }
-            answer.refuse(RaftError.EINTERNAL, "internal error");
+            context.reject(RaftError.EINTERNAL, "internal error");
         }
     }
 
-    /** Counts what others can cause as often as they like; the 1st, 2nd, 4th, 8th and so on are told. */
-    private static boolean isWorthALine(AtomicLong count) {
+    /**
+     * Counts an event that peers can trigger at will, and returns true for the 1st, 2nd, 4th, 8th occurrence and so on.
+     */
+    private static boolean shouldLog(AtomicLong count) {
         return Long.bitCount(count.incrementAndGet()) == 1;
     }
 
-    /** Returns the response, or null if it comes through {@code answer} later. */
-    private @Nullable Message dispatch(RaftServerService engine, MemberId from, Message message, Answer answer) {
+    /** Returns the response, or null if it is sent asynchronously. */
+    private @Nullable Message dispatch(
+            RaftServerService service, MemberId from, Message message, ResponseContext context) {
         if (!filter.test(message)) {
-            return refusal(RaftError.EBUSY, "this member must not lead");
+            return errorResponse(RaftError.EBUSY, "this member is not eligible to lead");
         }
         if (!guard.test(message)) {
-            return refusal(RaftError.EHOSTDOWN, "the request conflicts with the applied state");
+            return errorResponse(RaftError.EHOSTDOWN, "the request conflicts with the applied state");
         }
-        RpcRequestClosure done = new RpcRequestClosure(answer);
+        RpcRequestClosure done = new RpcRequestClosure(context);
         return switch (message) {
             case AppendEntriesRequest request -> {
                 checkSender(from, request.getServerId());
-                yield append(engine, request, done);
+                yield append(service, request, done);
             }
             case RequestVoteRequest request -> {
                 checkSender(from, request.getServerId());
                 yield request.getPreVote()
-                        ? engine.handlePreVoteRequest(request)
-                        : engine.handleRequestVoteRequest(request);
+                        ? service.handlePreVoteRequest(request)
+                        : service.handleRequestVoteRequest(request);
             }
             case TimeoutNowRequest request -> {
                 checkSender(from, request.getServerId());
-                yield engine.handleTimeoutNowRequest(request, done);
+                yield service.handleTimeoutNowRequest(request, done);
             }
             case ReadIndexRequest request -> {
                 checkSender(from, request.getServerId());
-                engine.handleReadIndexRequest(request, new ReadIndexAnswer(done));
+                service.handleReadIndexRequest(request, new ReadIndexResponder(done));
                 yield null;
             }
             case InstallSnapshotRequest request -> {
                 checkSender(from, request.getServerId());
-                SnapshotTransfers.watch(observer.snapshotFrom(from), answer.response);
-                yield engine.handleInstallSnapshot(request, done);
+                SnapshotTransfers.watch(observer.snapshotFrom(from), context.response);
+                yield service.handleInstallSnapshot(request, done);
             }
             case GetFileRequest request -> {
                 copyPace.awaitTurn();
-                yield FileService.getInstance().handleGetFile(limited(request), done);
+                yield FileService.getInstance().handleGetFile(capToChunk(request), done);
             }
             default -> throw new IllegalArgumentException("not a request: " + message.getClass());
         };
     }
 
-    private @Nullable Message append(RaftServerService engine, AppendEntriesRequest request, RpcRequestClosure done) {
-        if (!backlog.admits(request)) {
-            return refusal(RaftError.EBUSY, "too much waits to be applied");
+    private @Nullable Message append(RaftServerService service, AppendEntriesRequest request, RpcRequestClosure done) {
+        if (!backlog.admit(request)) {
+            return errorResponse(RaftError.EBUSY, "the apply backlog is full");
         }
-        Message response = engine.handleAppendEntriesRequest(request, done);
-        if (response == null) { // it answers when the entries are on the disk
+        Message response = service.handleAppendEntriesRequest(request, done);
+        if (response == null) { // accepted; JRaft responds once the entries are durable
             backlog.add(request);
         }
         return response;
     }
 
-    private static Message refusal(RaftError error, String reason) {
+    private static Message errorResponse(RaftError error, String reason) {
         return ErrorResponse.newBuilder()
                 .setErrorCode(error.getNumber())
                 .setErrorMsg(reason)
                 .build();
     }
 
-    /** Whoever asks for more than a piece has to ask again for the rest. */
-    private static GetFileRequest limited(GetFileRequest request) {
+    /** Caps a request at one chunk. */
+    private static GetFileRequest capToChunk(GetFileRequest request) {
         return request.getCount() <= MAX_CHUNK_BYTES
                 ? request
                 : request.toBuilder().setCount(MAX_CHUNK_BYTES).build();
     }
 
-    /** A member speaks for itself only. */
+    /** Checks that the ID in the request is the one that the transport verified. */
     private static void checkSender(MemberId from, String peer) {
         if (!PeerIds.peerOf(from).toString().equals(peer)) {
-            throw new IllegalArgumentException("member " + from + " speaks as " + peer);
+            throw new IllegalArgumentException("member " + from + " claims to be " + peer);
         }
     }
 
-    /** Passes the engine's read index on. */
-    private static final class ReadIndexAnswer extends RpcResponseClosureAdapter<ReadIndexResponse> {
+    /** Forwards JRaft's ReadIndex result to the requester. */
+    private static final class ReadIndexResponder extends RpcResponseClosureAdapter<ReadIndexResponse> {
         private final RpcRequestClosure done;
 
-        ReadIndexAnswer(RpcRequestClosure done) {
+        ReadIndexResponder(RpcRequestClosure done) {
             this.done = done;
         }
 
@@ -282,8 +285,8 @@ final class RequestReceiver implements Transport.Receiver {
         }
     }
 
-    /** Where the engine puts its response. */
-    private static final class Answer implements RpcContext {
+    /** Completes a future with JRaft's encoded response. */
+    private static final class ResponseContext implements RpcContext {
         private final CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
 
         @Override
@@ -291,8 +294,8 @@ final class RequestReceiver implements Transport.Receiver {
             response.complete(PeerMessages.encode((Message) message));
         }
 
-        void refuse(RaftError error, String reason) {
-            sendResponse(refusal(error, reason));
+        void reject(RaftError error, String reason) {
+            sendResponse(errorResponse(error, reason));
         }
 
         @Override

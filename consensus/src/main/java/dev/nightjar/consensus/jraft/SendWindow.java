@@ -12,12 +12,12 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * JRaft's options, with a limit on the bytes in flight to each follower. Thread-safe.
+ * Limits the bytes in flight to each follower, by overriding one of JRaft's options. Thread-safe.
  *
  * <p>JRaft limits only the number of messages, with one option for all followers. A replicator reads that option before
  * each message, on the thread that has just sent its previous message or is handling its response. Those two events
- * tell this class which follower is meant, so that a slow follower does not hold back the others. A replicator that
- * reads the option at any other time was waiting for new entries, and therefore had capacity left.
+ * identify the follower, so that a slow follower does not hold back the others. A replicator that reads the option at
+ * any other time was waiting for new entries, and therefore had capacity left.
  */
 final class SendWindow extends RaftOptions {
 
@@ -49,7 +49,7 @@ final class SendWindow extends RaftOptions {
     }
 
     /** Records that the current thread sends entries to a follower. */
-    void sending(MemberId follower, int bytes) {
+    void onSend(MemberId follower, int bytes) {
         CongestionWindow window = windowOf(follower);
         synchronized (window) {
             window.sent(bytes);
@@ -58,13 +58,13 @@ final class SendWindow extends RaftOptions {
     }
 
     /** Releases the bytes of a message, and runs JRaft's handler for its response or failure. */
-    void completed(MemberId follower, int bytes, boolean accepted, long latencyNanos, Runnable handler) {
+    void onResponse(MemberId follower, int bytes, boolean accepted, long latencyNanos, Runnable handler) {
         CongestionWindow window = windowOf(follower);
         synchronized (window) {
             if (accepted) {
                 window.acknowledged(bytes, latencyNanos);
             } else {
-                window.failed(bytes);
+                window.onFailed(bytes);
             }
         }
         ScopedValue.where(RESPONDING, window).run(handler);

@@ -90,7 +90,7 @@ final class SnapshotDirectory extends LocalSnapshotStorage {
     @Override
     public @Nullable SnapshotCopier startToCopyFrom(String uri, SnapshotCopierOptions options) {
         try {
-            SnapshotFetch fetch = new SnapshotFetch(new OfferedSnapshot(transport, uri, nanoClock), incoming, this);
+            SnapshotFetch fetch = new SnapshotFetch(new RemoteSnapshot(transport, uri, nanoClock), incoming, this);
             fetch.start();
             return fetch;
         } catch (IllegalArgumentException e) {

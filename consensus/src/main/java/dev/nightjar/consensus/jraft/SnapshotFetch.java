@@ -22,11 +22,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One attempt to get the leader's snapshot, on a thread of its own; the engine waits for it, or cancels it, from others.
- * If it fails the leader offers a snapshot again, and the next attempt goes on with {@link IncomingFiles what is there}.
+ * One attempt to get the leader's snapshot, on a thread of its own; the engine waits for it, or cancels it, from
+ * others. If it fails the leader offers a snapshot again, and the next attempt goes on with
+ * {@link IncomingFiles what is there}.
  *
- * <p>The engine's own copier begins anew each time, overlooks a sync that fails, and ends the member if the leader cannot
- * read a file.
+ * <p>The engine's own copier begins anew each time, overlooks a sync that fails, and ends the member if the leader
+ * cannot read a file.
  */
 final class SnapshotFetch extends SnapshotCopier {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotFetch.class);
@@ -37,14 +38,14 @@ final class SnapshotFetch extends SnapshotCopier {
     /** The same for what lasts, such as a full disk or a damaged file. Another leader ends it. */
     private static final Duration LONG_REST = Duration.ofSeconds(10);
 
-    private final OfferedSnapshot offered;
+    private final RemoteSnapshot offered;
     private final IncomingFiles incoming;
     private final SnapshotDirectory snapshots;
     private final CountDownLatch canceled = new CountDownLatch(1);
     private final Thread thread =
             Thread.ofPlatform().daemon().name("nightjar-snapshot-fetch").unstarted(this::run);
 
-    SnapshotFetch(OfferedSnapshot offered, IncomingFiles incoming, SnapshotDirectory snapshots) {
+    SnapshotFetch(RemoteSnapshot offered, IncomingFiles incoming, SnapshotDirectory snapshots) {
         this.offered = offered;
         this.incoming = incoming;
         this.snapshots = snapshots;
@@ -64,7 +65,7 @@ final class SnapshotFetch extends SnapshotCopier {
             LOG.atInfo()
                     .addKeyValue("remote-peer-id", offered.leader().toString())
                     .log("stopped receiving database snapshot");
-        } catch (OfferedSnapshot.NotSentException e) {
+        } catch (RemoteSnapshot.UnavailableException e) {
             failed(e.getMessage(), SHORT_REST);
         } catch (IOException | RuntimeException e) {
             failed(e.toString(), LONG_REST);
@@ -72,20 +73,22 @@ final class SnapshotFetch extends SnapshotCopier {
     }
 
     private void fetch() throws IOException {
-        LocalSnapshotMetaTable table = offered.readTable();
-        List<IncomingFiles.Wanted> files = offered.files(table);
-        long missingBytes = incoming.expect(files);
+        LocalSnapshotMetaTable table = offered.readMetadata();
+        List<IncomingFiles.RemoteFile> files = offered.files(table);
+        long missingBytes = incoming.prepare(files);
         LOG.atInfo()
                 .addKeyValue("remote-peer-id", offered.leader().toString())
                 .addKeyValue("incoming-snapshot-index", table.getMeta().getLastIncludedIndex())
                 .addKeyValue(
                         "bytes",
-                        files.stream().mapToLong(IncomingFiles.Wanted::bytes).sum())
+                        files.stream()
+                                .mapToLong(IncomingFiles.RemoteFile::bytes)
+                                .sum())
                 .addKeyValue("missing-bytes", missingBytes)
                 .log("receiving database snapshot");
         Map<String, Path> arrived = new HashMap<>();
-        for (IncomingFiles.Wanted file : files) {
-            arrived.put(file.name(), incoming.fetch(file, offered));
+        for (IncomingFiles.RemoteFile file : files) {
+            arrived.put(file.name(), incoming.download(file, offered));
         }
         snapshots.add(table.getMeta(), arrived);
     }

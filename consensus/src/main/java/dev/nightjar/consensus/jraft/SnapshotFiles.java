@@ -25,39 +25,49 @@ import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 
 /**
- * The files of the newest snapshot, checked before the engine looks at them: it takes a snapshot that it cannot read
- * for none, and misses a file only when it has to send it. What is inside the files the state machine checks when it
- * gets or loads them. Used by the thread that starts a member.
+ * Writes and verifies the per-file metadata of Raft snapshots.
+ *
+ * <p>The latest snapshot is verified before JRaft starts, because JRaft silently ignores a snapshot that it cannot read
+ * and notices a missing file only when sending it. File contents are verified by the state machine.
  */
 final class SnapshotFiles {
-    /** A field of our own in what the engine notes of a file; it passes on what it does not know. */
+    /** An additional field in JRaft's {@code LocalFileMeta}. JRaft preserves unknown fields. */
     private static final int CHECKSUM_FIELD = 100;
 
     private SnapshotFiles() {}
 
     /**
-     * What is noted of a file when a snapshot is taken: its size, and for one of several pieces a tag by which a member
-     * that has fetched some of it knows it again. Snapshots share files by links, so that can be had without reading them.
-     * Each also carries a checksum of the snapshot's index, term and members, for which the engine has no place.
+     * Returns the metadata of a snapshot file:
+     *
+     * <ul>
+     *   <li>its size;
+     *   <li>for a multi-chunk file, a content tag that lets a follower resume its download in a later snapshot.
+     *       Snapshots share files through hard links, so the inode and modification time suffice;
+     *   <li>a checksum of the snapshot's index, term and configuration, for which JRaft has no field.
+     * </ul>
      */
     static LocalFileMeta describe(Path file, SnapshotMeta snapshot) throws IOException {
-        BasicFileAttributes found = Files.readAttributes(file, BasicFileAttributes.class);
-        ByteBuffer size = ByteBuffer.allocate(Long.BYTES).putLong(0, found.size());
+        BasicFileAttributes actual = Files.readAttributes(file, BasicFileAttributes.class);
+        ByteBuffer size = ByteBuffer.allocate(Long.BYTES).putLong(0, actual.size());
         LocalFileMeta.Builder meta = LocalFileMeta.newBuilder().setUserMeta(ByteString.copyFrom(size));
-        if (found.size() > RequestReceiver.MAX_CHUNK_BYTES && found.fileKey() != null) {
-            meta.setChecksum(found.fileKey() + " " + found.lastModifiedTime().to(TimeUnit.NANOSECONDS));
+        if (actual.size() > RequestReceiver.MAX_CHUNK_BYTES && actual.fileKey() != null) {
+            meta.setChecksum(actual.fileKey() + " " + actual.lastModifiedTime().to(TimeUnit.NANOSECONDS));
         }
-        UnknownFieldSet.Builder own = UnknownFieldSet.newBuilder().mergeVarintField(CHECKSUM_FIELD, checksum(snapshot));
-        return meta.setUnknownFields(own.build()).build();
+        UnknownFieldSet.Builder extraFields =
+                UnknownFieldSet.newBuilder().mergeVarintField(CHECKSUM_FIELD, checksum(snapshot));
+        return meta.setUnknownFields(extraFields.build()).build();
     }
 
-    /** Whether index, term and members are as they were written; true for a snapshot from before they had a checksum. */
+    /**
+     * Returns whether the index, term and configuration match their checksum. Snapshots from older versions have none
+     * and always match.
+     */
     static boolean matchesChecksum(LocalSnapshotMetaTable table) {
-        int found = checksum(table.getMeta());
+        int actual = checksum(table.getMeta());
         return table.listFiles().stream()
                 .flatMap(name ->
                         table.getFileMeta(name).getUnknownFields().getField(CHECKSUM_FIELD).getVarintList().stream())
-                .allMatch(noted -> noted == found);
+                .allMatch(recorded -> recorded == actual);
     }
 
     private static int checksum(SnapshotMeta snapshot) {
@@ -66,42 +76,41 @@ final class SnapshotFiles {
         return (int) crc.getValue();
     }
 
-    /** The size that was noted of a file, negative if none was. */
+    /** Returns the recorded size of a file, or -1 if there is none. */
     static long sizeOf(LocalFileMeta meta) {
-        ByteString noted = meta.getUserMeta();
-        return noted.size() == Long.BYTES ? noted.asReadOnlyByteBuffer().getLong() : -1;
+        ByteString recorded = meta.getUserMeta();
+        return recorded.size() == Long.BYTES ? recorded.asReadOnlyByteBuffer().getLong() : -1;
     }
 
     /**
-     * Checks that the newest snapshot is there as it was taken.
+     * Checks that the latest snapshot is complete and covers all entries before the log's first index.
      *
-     * @param firstIndex where the log begins: what comes before must be in a snapshot
-     * @throws IOException naming the file that is missing or not what it was
+     * @throws IOException naming the missing or modified file
      */
     static void check(Path directory, long firstIndex) throws IOException {
-        long newest = newest(directory);
-        if (newest < firstIndex - 1) {
+        long latestIndex = latestIndex(directory);
+        if (latestIndex < firstIndex - 1) {
             throw new LostStateException("the log begins with entry " + firstIndex + ", but " + directory
                     + " holds no snapshot of the entries before");
         }
-        if (newest == 0) {
+        if (latestIndex == 0) {
             return;
         }
-        Path snapshot = directory.resolve(Snapshot.JRAFT_SNAPSHOT_PREFIX + newest);
-        LocalSnapshotMetaTable table = read(snapshot.resolve(Snapshot.JRAFT_SNAPSHOT_META_FILE), newest);
+        Path snapshot = directory.resolve(Snapshot.JRAFT_SNAPSHOT_PREFIX + latestIndex);
+        LocalSnapshotMetaTable table = read(snapshot.resolve(Snapshot.JRAFT_SNAPSHOT_META_FILE), latestIndex);
         for (String name : table.listFiles()) {
             checkFile(snapshot.resolve(name), table.getFileMeta(name));
         }
     }
 
-    /** The index of the newest snapshot, 0 if there is none. */
-    static long newest(Path directory) throws IOException {
+    /** Returns the index of the latest snapshot, or 0 if there is none. */
+    static long latestIndex(Path directory) throws IOException {
         SortedSet<Long> indexes = indexes(directory);
         return indexes.isEmpty() ? 0 : indexes.last();
     }
 
-    /** The directories of all snapshots, oldest first. */
-    static List<Path> all(Path directory) throws IOException {
+    /** Returns the directories of all snapshots, oldest first. */
+    static List<Path> list(Path directory) throws IOException {
         return indexes(directory).stream()
                 .map(index -> directory.resolve(Snapshot.JRAFT_SNAPSHOT_PREFIX + index))
                 .toList();
@@ -114,7 +123,7 @@ final class SnapshotFiles {
                 try {
                     indexes.add(Long.parseLong(name.substring(Snapshot.JRAFT_SNAPSHOT_PREFIX.length())));
                 } catch (NumberFormatException e) {
-                    throw new IOException(directory.resolve(name) + ": not the name of a snapshot", e);
+                    throw new IOException(directory.resolve(name) + ": invalid snapshot name", e);
                 }
             }
         }
@@ -127,33 +136,33 @@ final class SnapshotFiles {
         }
     }
 
-    private static LocalSnapshotMetaTable read(Path list, long index) throws IOException {
+    private static LocalSnapshotMetaTable read(Path metaFile, long index) throws IOException {
         LocalSnapshotMetaTable table = new LocalSnapshotMetaTable(new RaftOptions());
         boolean read;
         try {
-            read = table.loadFromFile(list.toString());
+            read = table.loadFromFile(metaFile.toString());
         } catch (IOException | RuntimeException e) {
-            throw new IOException(list + ": the list of a snapshot's files cannot be read: " + e.getMessage(), e);
+            throw new IOException(metaFile + ": cannot read the snapshot metadata: " + e.getMessage(), e);
         }
         if (!read) {
-            throw new IOException(list + ": the list of a snapshot's files is missing or damaged");
+            throw new IOException(metaFile + ": the snapshot metadata is missing or damaged");
         }
         if (!table.hasMeta() || table.getMeta().getLastIncludedIndex() != index) {
-            throw new IOException(list + ": the list of a snapshot's files is damaged: it is not of entry " + index);
+            throw new IOException(metaFile + ": the snapshot metadata is damaged: expected index " + index);
         }
         if (!matchesChecksum(table)) {
-            throw new IOException(list + ": the snapshot's term and members do not match their checksum");
+            throw new IOException(metaFile + ": the snapshot's term and members do not match their checksum");
         }
         return table;
     }
 
     private static void checkFile(Path file, LocalFileMeta meta) throws IOException {
         if (!Files.isRegularFile(file)) {
-            throw new IOException(file + ": this file of a snapshot is missing");
+            throw new IOException(file + ": snapshot file is missing");
         }
         long size = Files.size(file);
         if (sizeOf(meta) != size) {
-            throw new IOException(file + ": this file of a snapshot has " + size + " bytes, which is not what it had");
+            throw new IOException(file + ": snapshot file has " + size + " bytes, expected " + sizeOf(meta));
         }
     }
 }

@@ -19,11 +19,11 @@ final class SnapshotRequests {
     private static final int WAIT_MILLIS = 100;
 
     private final NodeImpl node;
-    private final StateMachineDriver driver;
+    private final JraftStateMachine driver;
     private final TaskRunner executor;
     private final BooleanSupplier stopped;
 
-    SnapshotRequests(NodeImpl node, StateMachineDriver driver, TaskRunner executor, BooleanSupplier stopped) {
+    SnapshotRequests(NodeImpl node, JraftStateMachine driver, TaskRunner executor, BooleanSupplier stopped) {
         this.node = node;
         this.driver = driver;
         this.executor = executor;

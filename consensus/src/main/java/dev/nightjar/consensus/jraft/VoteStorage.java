@@ -24,8 +24,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The term and the member voted for in it: 8 bytes and the member's name as text. Owned by whoever holds the engine's
- * write lock. A term or vote that cannot be made durable stops the member: it might vote twice.
+ * Persists Raft's hard state: the term (8 bytes) and the peer ID voted for (as text). Guarded by JRaft's node lock. A
+ * failed write stops the member, which might otherwise vote twice in one term.
  */
 final class VoteStorage implements RaftMetaStorage {
     private static final Logger LOG = LoggerFactory.getLogger(VoteStorage.class);
@@ -33,7 +33,7 @@ final class VoteStorage implements RaftMetaStorage {
     private final StateFile file;
     private final Consumer<Throwable> onFailure;
     private final Activity writing = new Activity("vote write");
-    private boolean found;
+    private boolean fileExists;
     private volatile long term;
     private PeerId votedFor = PeerId.emptyPeer();
     private @Nullable NodeImpl node;
@@ -43,11 +43,11 @@ final class VoteStorage implements RaftMetaStorage {
         this.onFailure = onFailure;
     }
 
-    /** Reads the vote of the last run, if there was one. */
+    /** Reads the vote file in a snapshot directory, if it exists. */
     static VoteStorage open(StateFile file, Consumer<Throwable> onFailure) throws IOException {
         VoteStorage storage = new VoteStorage(file, onFailure);
         byte @Nullable [] content = file.read();
-        storage.found = content != null;
+        storage.fileExists = content != null;
         if (content != null) {
             ByteBuffer bytes = ByteBuffer.wrap(content);
             if (bytes.remaining() < Long.BYTES) {
@@ -56,25 +56,24 @@ final class VoteStorage implements RaftMetaStorage {
             storage.term = bytes.getLong();
             String name = StandardCharsets.UTF_8.decode(bytes).toString();
             if (!storage.votedFor.parse(name)) {
-                throw new IOException(file.describe() + " names no member: " + name);
+                throw new IOException(file.describe() + " has an invalid peer ID: " + name);
             }
         }
         return storage;
     }
 
     /**
-     * Compares with the log: no entry is written in a term before that term is durable here.
+     * Checks the vote file against the log. A term is always durable before an entry of that term is appended.
      *
-     * @throws IOException if the file is missing or not the one that belongs to the log; this member might vote twice
+     * @throws IOException if the file is missing or older than the log, so that this member might vote twice
      */
     void check(SegmentedLog log) throws IOException {
-        if (!found && (log.firstIndex() > 1 || log.recoveredTerm() > 0)) {
-            throw new LostStateException(
-                    file.describe() + " is missing, but there is a log that this member has voted for");
+        if (!fileExists && (log.firstIndex() > 1 || log.recoveredTerm() > 0)) {
+            throw new LostStateException(file.describe() + " is missing, but the log is not empty");
         }
         if (log.recoveredTerm() > term) {
-            throw new LostStateException(file.describe() + " is of term " + term
-                    + ", but the log holds entries of term " + log.recoveredTerm());
+            throw new LostStateException(file.describe() + " has term " + term + ", but the log holds entries of term "
+                    + log.recoveredTerm());
         }
     }
 
@@ -123,7 +122,7 @@ final class VoteStorage implements RaftMetaStorage {
                     .put(name)
                     .array());
         } catch (IOException e) {
-            LOG.error("could not write term {} and vote", newTerm, e);
+            LOG.error("failed to persist the vote of term {}", newTerm, e);
             onFailure.accept(e);
             NodeImpl running = node;
             if (running != null) {

@@ -28,7 +28,7 @@ final class AppliedStateGuardTest {
         "5, 10, 2, false",
         "4, 8, 4, false",
         "5, 12, 2, false",
-        "2, 12, 2, true", // a deposed leader may have other entries
+        "2, 12, 2, true", // a deposed leader may have conflicting entries
     })
     void a_current_leader_must_have_the_applied_entry(long leaderTerm, long index, long term, boolean admitted) {
         List<Message> requests = List.of(
@@ -51,7 +51,7 @@ final class AppliedStateGuardTest {
         List<Throwable> stops = new ArrayList<>();
         AppliedStateGuard guard = new AppliedStateGuard(() -> new Applied(10, 3), () -> 4, stops::add);
 
-        assertThat(requests).allMatch(request -> guard.admits(request) == admitted);
+        assertThat(requests).allMatch(request -> guard.admit(request) == admitted);
         assertThat(stops).hasSize(admitted ? 0 : requests.size());
     }
 }

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What the engine drags in, and how far. */
+/** Checks JRaft's transitive dependencies and the module's package boundaries. */
 class ClassPathTest {
     private static final JavaClasses OURS = new ClassFileImporter()
             .withImportOption(new ImportOption.DoNotIncludeTests())
@@ -34,12 +34,12 @@ class ClassPathTest {
                 "net.openhft.affinity.Affinity",
                 "org.jctools.queues.MpscArrayQueue",
             })
-    void libraries_that_the_engine_could_use_are_not_there(String name) {
+    void optional_jraft_dependencies_are_excluded(String name) {
         assertThatThrownBy(() -> Class.forName(name)).isInstanceOf(ClassNotFoundException.class);
     }
 
     @Test
-    void only_this_package_knows_the_engine() {
+    void only_the_adapter_depends_on_jraft() {
         noClasses()
                 .that()
                 .resideOutsideOfPackage("dev.nightjar.consensus.jraft")
@@ -50,7 +50,7 @@ class ClassPathTest {
     }
 
     @Test
-    void the_log_knows_neither_the_engine_nor_this_package() {
+    void log_depends_on_neither_jraft_nor_the_adapter() {
         classes()
                 .that()
                 .resideInAPackage("dev.nightjar.consensus.log")
@@ -66,7 +66,7 @@ class ClassPathTest {
     }
 
     @Test
-    void nothing_reads_the_clock_by_itself() {
+    void clock_and_environment_are_not_read_directly() {
         noClasses()
                 .should()
                 .callMethod(System.class, "nanoTime")

@@ -34,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** A member on failing disks, with a failing state machine, under too much load, and closed in the middle of it all. */
+/** Tests a member under disk failures, state machine failures, overload and concurrent shutdown. */
 class FailStopTest {
     private static final MemberId SELF = new MemberId(7);
     private static final Set<ProposalFailure> NOT_WRITTEN =
@@ -69,8 +69,7 @@ class FailStopTest {
 
     @ParameterizedTest
     @EnumSource(HostileFiles.Fault.class)
-    void a_disk_error_stops_the_member_and_loses_nothing_that_was_acknowledged(HostileFiles.Fault fault)
-            throws Exception {
+    void disk_error_stops_the_member_without_losing_acknowledged_entries(HostileFiles.Fault fault) throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine();
         try (Consensus consensus = start(machine, logFiles, voteFiles)) {
             machine.awaitLeading();
@@ -78,9 +77,9 @@ class FailStopTest {
                 RecordingStateMachine.propose(consensus, "c" + i).applied().get(60, TimeUnit.SECONDS);
             }
             logFiles.failNext(fault);
-            CompletableFuture<Long> hit =
+            CompletableFuture<Long> failing =
                     RecordingStateMachine.propose(consensus, "hit").applied();
-            assertThat(failureOf(hit)).isIn(ProposalFailure.STOPPED, ProposalFailure.LEADERSHIP_LOST);
+            assertThat(failureOf(failing)).isIn(ProposalFailure.STOPPED, ProposalFailure.LEADERSHIP_LOST);
             machine.awaitFailure();
             assertThat(machine.failure()).isInstanceOf(IOException.class);
             assertThat(failureOf(
@@ -100,7 +99,7 @@ class FailStopTest {
     }
 
     @Test
-    void a_vote_that_cannot_be_written_stops_the_member() throws Exception {
+    void failed_vote_write_stops_the_member() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine();
         voteFiles.failNext(HostileFiles.Fault.ERROR);
         try (Consensus consensus = start(machine, logFiles, voteFiles)) {
@@ -112,7 +111,7 @@ class FailStopTest {
     }
 
     @Test
-    void a_damaged_vote_refuses_to_start() throws Exception {
+    void corrupt_vote_file_prevents_startup() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine();
         try (Consensus consensus = start(machine, logFiles, voteFiles)) {
             machine.awaitLeading();
@@ -127,7 +126,7 @@ class FailStopTest {
     }
 
     @Test
-    void a_damaged_log_refuses_to_start_and_names_the_place() throws Exception {
+    void corrupt_log_prevents_startup_and_reports_file_and_offset() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine();
         try (Consensus consensus = start(machine, logFiles, voteFiles)) {
             machine.awaitLeading();
@@ -150,7 +149,7 @@ class FailStopTest {
     }
 
     @Test
-    void a_state_machine_that_throws_stops_the_member_for_good() throws Exception {
+    void exception_in_apply_stops_the_member() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine() {
             @Override
             public void apply(Entries entries) {
@@ -161,21 +160,21 @@ class FailStopTest {
                 super.apply(entries);
             }
         };
-        List<CompletableFuture<Long>> rest = new ArrayList<>();
+        List<CompletableFuture<Long>> later = new ArrayList<>();
         try (Consensus consensus = start(machine, logFiles, voteFiles)) {
             machine.awaitLeading();
             RecordingStateMachine.propose(consensus, "good").applied().get(60, TimeUnit.SECONDS);
             CompletableFuture<Long> bad =
                     RecordingStateMachine.propose(consensus, "bad").applied();
             for (int i = 0; i < 20; i++) {
-                rest.add(RecordingStateMachine.propose(consensus, "rest").applied());
+                later.add(RecordingStateMachine.propose(consensus, "rest").applied());
             }
             machine.awaitFailure();
             assertThat(machine.failure()).hasMessage("broken");
-            // It was handed over together with its entry, so it is the state machine's to answer.
+            // The proposal was delivered with its entry, so completing it is up to the state machine.
             assertThat(bad).isNotDone();
-            for (CompletableFuture<Long> future : rest) {
-                // The last may come when it has stepped down already.
+            for (CompletableFuture<Long> future : later) {
+                // Later proposals may arrive after the member has stepped down.
                 assertThat(failureOf(future))
                         .isIn(ProposalFailure.STOPPED, ProposalFailure.LEADERSHIP_LOST, ProposalFailure.NOT_LEADER);
             }
@@ -183,7 +182,7 @@ class FailStopTest {
     }
 
     @Test
-    void a_state_machine_that_leaves_entries_behind_stops_the_member() throws Exception {
+    void unconsumed_entries_stop_the_member() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine() {
             @Override
             public void apply(Entries entries) {}
@@ -193,13 +192,13 @@ class FailStopTest {
             CompletableFuture<Long> proposal =
                     RecordingStateMachine.propose(consensus, "c").applied();
             machine.awaitFailure();
-            assertThat(machine.failure()).hasMessage("the state machine left entries behind");
+            assertThat(machine.failure()).hasMessage("the state machine did not consume all entries");
             assertThat(failureOf(proposal)).isEqualTo(ProposalFailure.STOPPED);
         }
     }
 
     @Test
-    void a_state_machine_that_throws_at_a_change_of_leader_stops_the_member() throws Exception {
+    void exception_on_leader_change_stops_the_member() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine() {
             @Override
             public synchronized void leaderChanged(dev.nightjar.consensus.ConsensusStatus status) {
@@ -215,7 +214,7 @@ class FailStopTest {
     }
 
     @Test
-    void proposals_beyond_the_limit_are_refused_at_once_and_room_comes_back() throws Exception {
+    void proposals_over_the_limit_are_rejected_until_capacity_is_released() throws Exception {
         CountDownLatch release = new CountDownLatch(1);
         RecordingStateMachine machine = new RecordingStateMachine() {
             @Override
@@ -254,27 +253,27 @@ class FailStopTest {
     }
 
     @Test
-    void the_limit_counts_bytes_too() throws Exception {
+    void proposal_window_also_limits_bytes() throws Exception {
         ProposalWindow window = new ProposalWindow(10, 300);
-        assertThat(window.tryEnter(100)).isTrue();
-        assertThat(window.tryEnter(200)).isTrue();
-        assertThat(window.tryEnter(1)).isFalse();
-        window.leave(200);
-        assertThat(window.tryEnter(1)).isTrue();
-        window.leave(1);
+        assertThat(window.tryAcquire(100)).isTrue();
+        assertThat(window.tryAcquire(200)).isTrue();
+        assertThat(window.tryAcquire(1)).isFalse();
+        window.release(200);
+        assertThat(window.tryAcquire(1)).isTrue();
+        window.release(1);
         assertThat(window.awaitEmpty(java.time.Duration.ofMillis(20))).isFalse();
-        window.leave(100);
+        window.release(100);
         assertThat(window.awaitEmpty(java.time.Duration.ofMillis(20))).isTrue();
     }
 
     @Test
-    void close_in_the_middle_of_a_storm_answers_every_proposal_once() throws Exception {
+    void close_under_load_completes_every_proposal_once() throws Exception {
         for (int round = 0; round < 5; round++) {
             RecordingStateMachine machine = new RecordingStateMachine();
             Consensus consensus = start(machine, new HostileFiles(), new HostileFiles());
             machine.awaitLeading();
             List<CompletableFuture<Long>> proposals = new ArrayList<>();
-            CompletableFuture<Void> storm = CompletableFuture.runAsync(() -> {
+            CompletableFuture<Void> load = CompletableFuture.runAsync(() -> {
                 for (int i = 0; i < 20_000; i++) {
                     proposals.add(
                             RecordingStateMachine.propose(consensus, "c" + i).applied());
@@ -283,7 +282,7 @@ class FailStopTest {
             machine.awaitCommands(500);
             consensus.close();
             Set<String> applied = new HashSet<>(machine.commands());
-            storm.get(60, TimeUnit.SECONDS);
+            load.get(60, TimeUnit.SECONDS);
             assertThat(machine.commands()).hasSameSizeAs(applied);
             for (int i = 0; i < proposals.size(); i++) {
                 CompletableFuture<Long> proposal = proposals.get(i);

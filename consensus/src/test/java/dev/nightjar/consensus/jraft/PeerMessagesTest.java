@@ -22,7 +22,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.consensus.Transport.Lane;
+import dev.nightjar.consensus.Transport.Channel;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
@@ -42,15 +42,15 @@ class PeerMessagesTest {
             .build();
 
     @Test
-    void messages_come_out_as_they_went_in() throws Exception {
+    void messages_round_trip_and_map_to_channels() throws Exception {
         assertThat(PeerMessages.decode(PeerMessages.encode(APPEND))).isEqualTo(APPEND);
         ErrorResponse error = ErrorResponse.newBuilder().setErrorCode(7).build();
         assertThat(PeerMessages.decode(PeerMessages.encode(error))).isEqualTo(error);
-        assertThat(PeerMessages.laneOf(APPEND)).as("a heartbeat").isEqualTo(Lane.CONTROL);
-        assertThat(PeerMessages.laneOf(
+        assertThat(PeerMessages.channelOf(APPEND)).as("a heartbeat").isEqualTo(Channel.CONTROL);
+        assertThat(PeerMessages.channelOf(
                         APPEND.toBuilder().setData(ByteString.EMPTY).build()))
                 .as("a probe")
-                .isEqualTo(Lane.LOG);
+                .isEqualTo(Channel.LOG);
         RequestVoteRequest vote = RequestVoteRequest.newBuilder()
                 .setGroupId("g")
                 .setServerId("m1:1")
@@ -60,11 +60,11 @@ class PeerMessagesTest {
                 .setLastLogTerm(1)
                 .setPreVote(true)
                 .build();
-        assertThat(PeerMessages.laneOf(vote)).isEqualTo(Lane.CONTROL);
+        assertThat(PeerMessages.channelOf(vote)).isEqualTo(Channel.CONTROL);
     }
 
     @Test
-    void a_single_wrong_bit_anywhere_is_noticed() {
+    void every_single_bit_flip_is_detected() {
         ByteBuffer encoded = PeerMessages.encode(APPEND);
         byte[] good = new byte[encoded.remaining()];
         encoded.get(good);
@@ -105,7 +105,7 @@ class PeerMessagesTest {
     }
 
     @Test
-    void a_singular_message_is_not_merged_again_and_again() {
+    void repeated_singular_field_is_rejected() {
         InstallSnapshotRequest request = InstallSnapshotRequest.newBuilder()
                 .setGroupId("g")
                 .setServerId("m1:1")
@@ -125,7 +125,7 @@ class PeerMessagesTest {
                 .hasMessageContaining("repeats");
     }
 
-    /** Encodes a message with further bytes at its end, under a valid checksum. */
+    /** Encodes a message with extra trailing bytes and a valid checksum. */
     private static ByteBuffer withSuffix(Message message, byte[] suffix) {
         ByteBuffer encoded = PeerMessages.encode(message);
         ByteBuffer longer = ByteBuffer.allocate(encoded.remaining() + suffix.length)
@@ -147,7 +147,7 @@ class PeerMessagesTest {
         }
     }
 
-    /** A message with 10 bytes of data. */
+    /** Encodes a request with 10 bytes of data and the given declared entry lengths. */
     private static ByteBuffer withEntryLengths(long... lengths) {
         var request = APPEND.toBuilder().setData(ByteString.copyFrom(new byte[10]));
         for (long length : lengths) {
@@ -160,7 +160,7 @@ class PeerMessagesTest {
     }
 
     @Test
-    void short_and_unknown_messages_are_refused() {
+    void truncated_and_unknown_messages_are_rejected() {
         assertThatThrownBy(() -> PeerMessages.decode(ByteBuffer.allocate(3)))
                 .isInstanceOf(InvalidProtocolBufferException.class);
         assertThatThrownBy(() -> PeerMessages.encode(
@@ -169,7 +169,7 @@ class PeerMessagesTest {
     }
 
     @Test
-    void configurations_come_out_of_the_log_as_they_went_in() {
+    void configuration_entries_round_trip() {
         LogEntry entry = new LogEntry(EntryType.ENTRY_TYPE_CONFIGURATION);
         PeerId one = PeerIds.peerOf(new MemberId(0xfedcba9876543210L));
         PeerId two = PeerIds.peerOf(new MemberId(2));

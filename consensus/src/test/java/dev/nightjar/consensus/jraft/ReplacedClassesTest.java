@@ -26,7 +26,10 @@ import java.util.jar.JarEntry;
 import java.util.jar.JarFile;
 import org.junit.jupiter.api.Test;
 
-/** JRaft swallows errors in its tasks, so a member that a replaced or regenerated class lacks would only show as a hang. */
+/**
+ * JRaft swallows errors in its tasks, so a method missing from a replaced or regenerated class would show only as a
+ * hang.
+ */
 class ReplacedClassesTest {
     /** JRaft's RPC server and Bolt transport, signal handlers, own log storage and test helpers. */
     private static final String UNUSED = ".*/(RaftGroupService|ProtobufSerializer|\\w+Processor|\\w+SignalHandler"
@@ -35,7 +38,7 @@ class ReplacedClassesTest {
     @Test
     void jraft_links_against_the_classes_that_replace_its_own() throws Exception {
         Path replacements = location(NodeManager.class);
-        assertThat(replacements).isEqualTo(location(EngineTasks.class));
+        assertThat(replacements).isEqualTo(location(JraftTasks.class));
         Set<String> missing = new TreeSet<>();
         try (JarFile jraft = new JarFile(location(NodeImpl.class).toFile())) {
             for (JarEntry entry : Collections.list(jraft.entries())) {

@@ -26,7 +26,7 @@ import com.alipay.sofa.jraft.rpc.RpcResponseClosure;
 import com.google.protobuf.Message;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.consensus.Transport.Lane;
+import dev.nightjar.consensus.Transport.Channel;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -40,16 +40,16 @@ import org.slf4j.LoggerFactory;
 class RequestReceiverTest {
     private static final MemberId SENDER = new MemberId(2);
 
-    private final SlowEngine engine = new SlowEngine();
+    private final BlockingService service = new BlockingService();
     private final RequestReceiver receiver = new RequestReceiver(
             task -> Thread.ofVirtual().start(task),
             LogObserver.NONE,
             new CopyPace(() -> 0),
-            new Backlog(1 << 20, () -> 0));
+            new ApplyBacklog(1 << 20, () -> 0));
 
     @BeforeEach
     void open() {
-        receiver.open(engine, (_, _) -> false, _ -> {});
+        receiver.open(service, (_, _) -> false, _ -> {});
     }
 
     private static ByteBuffer append(long index, MemberId sender) {
@@ -76,73 +76,75 @@ class RequestReceiverTest {
                 .build());
     }
 
-    private static Message answer(CompletableFuture<ByteBuffer> future) throws Exception {
+    private static Message awaitResponse(CompletableFuture<ByteBuffer> future) throws Exception {
         return PeerMessages.decode(future.get(60, TimeUnit.SECONDS));
     }
 
     private static int errorOf(CompletableFuture<ByteBuffer> future) throws Exception {
-        return ((ErrorResponse) answer(future)).getErrorCode();
+        return ((ErrorResponse) awaitResponse(future)).getErrorCode();
     }
 
     @Test
-    void requests_of_the_log_lane_are_handled_in_order_and_too_many_are_refused() throws Exception {
-        List<CompletableFuture<ByteBuffer>> answers = new ArrayList<>();
-        int sent = RequestReceiver.LOG_REQUESTS_PER_MEMBER + 50;
+    void log_requests_are_handled_in_order_and_bounded() throws Exception {
+        List<CompletableFuture<ByteBuffer>> responses = new ArrayList<>();
+        int sent = RequestReceiver.MAX_LOG_REQUESTS + 50;
         for (int i = 0; i < sent; i++) {
-            answers.add(receiver.receive(SENDER, Lane.LOG, append(i, SENDER)));
+            responses.add(receiver.receive(SENDER, Channel.LOG, append(i, SENDER)));
         }
-        assertThat(errorOf(answers.getLast())).isEqualTo(RaftError.EBUSY.getNumber());
+        assertThat(errorOf(responses.getLast())).isEqualTo(RaftError.EBUSY.getNumber());
         CompletableFuture<ByteBuffer> other =
-                receiver.receive(new MemberId(3), Lane.LOG, append(1000, new MemberId(3)));
-        engine.release.countDown();
-        assertThat(answer(other)).isInstanceOf(AppendEntriesResponse.class);
+                receiver.receive(new MemberId(3), Channel.LOG, append(1000, new MemberId(3)));
+        service.release.countDown();
+        assertThat(awaitResponse(other)).isInstanceOf(AppendEntriesResponse.class);
         int handled = 0;
-        for (CompletableFuture<ByteBuffer> future : answers) {
-            handled += answer(future) instanceof AppendEntriesResponse ? 1 : 0;
+        for (CompletableFuture<ByteBuffer> future : responses) {
+            handled += awaitResponse(future) instanceof AppendEntriesResponse ? 1 : 0;
         }
-        assertThat(handled).isBetween(RequestReceiver.LOG_REQUESTS_PER_MEMBER, sent - 1);
-        synchronized (engine.appended) {
-            assertThat(engine.appended.stream().filter(index -> index < 1000))
+        assertThat(handled).isBetween(RequestReceiver.MAX_LOG_REQUESTS, sent - 1);
+        synchronized (service.appended) {
+            assertThat(service.appended.stream().filter(index -> index < 1000))
                     .isSorted()
                     .hasSize(handled);
         }
     }
 
     @Test
-    void too_many_other_requests_are_refused_and_room_comes_back() throws Exception {
-        List<CompletableFuture<ByteBuffer>> answers = new ArrayList<>();
-        for (int i = 0; i < RequestReceiver.OTHER_REQUESTS; i++) {
-            answers.add(receiver.receive(SENDER, Lane.CONTROL, vote()));
+    void control_requests_over_the_limit_are_rejected_until_capacity_is_released() throws Exception {
+        List<CompletableFuture<ByteBuffer>> responses = new ArrayList<>();
+        for (int i = 0; i < RequestReceiver.MAX_OTHER_REQUESTS; i++) {
+            responses.add(receiver.receive(SENDER, Channel.CONTROL, vote()));
         }
-        assertThat(errorOf(receiver.receive(SENDER, Lane.CONTROL, vote()))).isEqualTo(RaftError.EBUSY.getNumber());
-        engine.release.countDown();
-        for (CompletableFuture<ByteBuffer> future : answers) {
-            assertThat(answer(future)).isInstanceOf(RequestVoteResponse.class);
+        assertThat(errorOf(receiver.receive(SENDER, Channel.CONTROL, vote()))).isEqualTo(RaftError.EBUSY.getNumber());
+        service.release.countDown();
+        for (CompletableFuture<ByteBuffer> future : responses) {
+            assertThat(awaitResponse(future)).isInstanceOf(RequestVoteResponse.class);
         }
-        assertThat(answer(receiver.receive(SENDER, Lane.CONTROL, vote()))).isInstanceOf(RequestVoteResponse.class);
+        assertThat(awaitResponse(receiver.receive(SENDER, Channel.CONTROL, vote())))
+                .isInstanceOf(RequestVoteResponse.class);
     }
 
     @Test
-    void a_member_speaks_for_itself_only() throws Exception {
-        engine.release.countDown();
-        assertThat(errorOf(receiver.receive(SENDER, Lane.LOG, append(1, new MemberId(3)))))
+    void spoofed_sender_is_rejected() throws Exception {
+        service.release.countDown();
+        assertThat(errorOf(receiver.receive(SENDER, Channel.LOG, append(1, new MemberId(3)))))
                 .isEqualTo(RaftError.EINTERNAL.getNumber());
-        synchronized (engine.appended) {
-            assertThat(engine.appended).isEmpty();
+        synchronized (service.appended) {
+            assertThat(service.appended).isEmpty();
         }
     }
 
     @Test
-    void nonsense_is_refused() throws Exception {
-        assertThat(errorOf(receiver.receive(SENDER, Lane.LOG, ByteBuffer.allocate(100))))
+    void malformed_request_is_rejected() throws Exception {
+        assertThat(errorOf(receiver.receive(SENDER, Channel.LOG, ByteBuffer.allocate(100))))
                 .isEqualTo(RaftError.EREQUEST.getNumber());
         ByteBuffer notARequest = PeerMessages.encode(
                 AppendEntriesResponse.newBuilder().setTerm(1).setSuccess(true).build());
-        assertThat(errorOf(receiver.receive(SENDER, Lane.LOG, notARequest))).isEqualTo(RaftError.EINTERNAL.getNumber());
+        assertThat(errorOf(receiver.receive(SENDER, Channel.LOG, notARequest)))
+                .isEqualTo(RaftError.EINTERNAL.getNumber());
     }
 
     @Test
-    void whoever_sends_much_nonsense_does_not_fill_the_log() throws Exception {
+    void malformed_requests_do_not_flood_the_log() throws Exception {
         Logger logger = (Logger) LoggerFactory.getLogger(RequestReceiver.class);
         ListAppender<ILoggingEvent> lines = new ListAppender<>();
         lines.start();
@@ -150,24 +152,25 @@ class RequestReceiverTest {
         logger.setLevel(Level.WARN);
         try {
             for (int i = 0; i < 200; i++) {
-                var _ = answer(receiver.receive(SENDER, Lane.CONTROL, ByteBuffer.allocate(100)));
-                var _ = answer(receiver.receive(SENDER, Lane.LOG, append(1, new MemberId(3))));
+                var _ = awaitResponse(receiver.receive(SENDER, Channel.CONTROL, ByteBuffer.allocate(100)));
+                var _ = awaitResponse(receiver.receive(SENDER, Channel.LOG, append(1, new MemberId(3))));
             }
         } finally {
             logger.setLevel(null);
             logger.detachAppender(lines);
         }
-        assertThat(lines.list).as("the 1st, 2nd, 4th to 128th of two kinds").hasSize(16);
+        assertThat(lines.list).as("the 1st, 2nd, 4th ... 128th of each error").hasSize(16);
     }
 
     @Test
-    void a_closed_door_stays_closed() throws Exception {
+    void closed_receiver_rejects_requests() throws Exception {
         receiver.close();
-        assertThat(errorOf(receiver.receive(SENDER, Lane.CONTROL, vote()))).isEqualTo(RaftError.EHOSTDOWN.getNumber());
+        assertThat(errorOf(receiver.receive(SENDER, Channel.CONTROL, vote())))
+                .isEqualTo(RaftError.EHOSTDOWN.getNumber());
     }
 
-    /** An engine that answers nothing until it is released. */
-    private static final class SlowEngine implements RaftServerService {
+    /** A service that blocks every request until it is released. */
+    private static final class BlockingService implements RaftServerService {
         private final CountDownLatch release = new CountDownLatch(1);
         private final List<Long> appended = new ArrayList<>();
 

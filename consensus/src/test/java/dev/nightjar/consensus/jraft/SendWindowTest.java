@@ -32,7 +32,7 @@ final class SendWindowTest {
 
         void send(int bytes) {
             while (inFlight.size() <= window.getMaxReplicatorInflightMsgs()) {
-                window.sending(follower, bytes);
+                window.onSend(follower, bytes);
                 inFlight.add(bytes);
             }
         }
@@ -40,14 +40,14 @@ final class SendWindowTest {
         /** Returns the number of messages in flight afterwards. */
         int roundTrip(Duration latency, int nextBytes) {
             for (int i = inFlight.size(); i > 0; i--) {
-                window.completed(follower, inFlight.remove(), true, latency.toNanos(), () -> send(nextBytes));
+                window.onResponse(follower, inFlight.remove(), true, latency.toNanos(), () -> send(nextBytes));
             }
             return inFlight.size();
         }
     }
 
     @Test
-    void it_grows_to_its_memory_limit_and_shrinks_while_responses_are_late() {
+    void window_grows_to_its_memory_limit_and_shrinks_while_responses_are_late() {
         Replicator replicator = new Replicator(1);
         replicator.send(MESSAGE_BYTES);
         List<Integer> messages = new ArrayList<>();
@@ -58,7 +58,7 @@ final class SendWindowTest {
     }
 
     @Test
-    void it_grows_back_after_large_messages() {
+    void window_recovers_after_large_messages() {
         Replicator replicator = new Replicator(1);
         replicator.send(100 << 20);
         assertThat(replicator.inFlight).hasSize(SendWindow.MIN_MESSAGES + 1);

@@ -51,24 +51,24 @@ class SnapshotTest {
     }
 
     @Test
-    void a_snapshot_cuts_the_log_behind_the_one_before_and_a_restart_replays_only_the_rest() throws Exception {
-        long newest;
+    void snapshot_truncates_the_log_to_the_previous_one_and_restart_replays_only_the_tail() throws Exception {
+        long latest;
         RecordingStateMachine before = new RecordingStateMachine();
         try (Consensus consensus = start(before)) {
             before.awaitLeading();
             write(consensus, "a", 300);
-            // Before the first snapshot: the second, with nothing new, lets the engine cut behind the first at once.
-            long uncut = segments(logFiles.list());
+            // Measured first, because a second snapshot with no new entries already truncates the log.
+            long segmentsBefore = segments(logFiles.list());
             long first = consensus.snapshot().get(60, TimeUnit.SECONDS);
             assertThat(first).isEqualTo(consensus.status().appliedIndex());
             assertThat(consensus.snapshot().get(60, TimeUnit.SECONDS)).isEqualTo(first);
             write(consensus, "b", 300);
             assertThat(consensus.snapshot().get(60, TimeUnit.SECONDS)).isEqualTo(first + 300);
             write(consensus, "c", 300);
-            newest = consensus.snapshot().get(60, TimeUnit.SECONDS);
-            assertThat(consensus.status().snapshotIndex()).isEqualTo(newest);
+            latest = consensus.snapshot().get(60, TimeUnit.SECONDS);
+            assertThat(consensus.status().snapshotIndex()).isEqualTo(latest);
             write(consensus, "d", 5);
-            logFiles.awaitNames(names -> segments(names) <= uncut * 5 / 2);
+            logFiles.awaitNames(names -> segments(names) <= segmentsBefore * 5 / 2);
         }
         AtomicLong replayed = new AtomicLong();
         RecordingStateMachine after = new RecordingStateMachine() {
@@ -108,33 +108,33 @@ class SnapshotTest {
             after.awaitLeading();
             assertThat(after.commands()).isEqualTo(before.commands());
             assertThat(replayed.get()).isEqualTo(5);
-            assertThat(consensus.status().snapshotIndex()).isEqualTo(newest);
+            assertThat(consensus.status().snapshotIndex()).isEqualTo(latest);
             assertThat(consensus.status().appliedIndex()).isGreaterThan(900);
         }
     }
 
     @Test
-    void a_snapshot_that_cannot_begin_leaves_the_member_alone() throws Exception {
+    void failure_to_create_a_snapshot_does_not_stop_the_member() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine();
         try (Consensus consensus = start(machine)) {
             machine.awaitLeading();
             write(consensus, "a", 10);
             long first = consensus.snapshot().get(60, TimeUnit.SECONDS);
             Path snapshots = directory.resolve("snap");
-            Path aside = Files.move(snapshots, directory.resolve("aside"));
+            Path moved = Files.move(snapshots, directory.resolve("aside"));
             Files.createFile(snapshots);
             write(consensus, "b", 10);
             assertThatThrownBy(() -> consensus.snapshot().get(60, TimeUnit.SECONDS))
-                    .hasMessageContaining("no snapshot: cannot write to " + snapshots);
+                    .hasMessageContaining("snapshot failed: cannot write to " + snapshots);
             Files.delete(snapshots);
-            Files.move(aside, snapshots);
+            Files.move(moved, snapshots);
             write(consensus, "c", 10);
             assertThat(consensus.snapshot().get(60, TimeUnit.SECONDS)).isEqualTo(first + 20);
         }
     }
 
     @Test
-    void a_snapshot_that_fails_leaves_the_member_and_the_older_snapshot_alone() throws Exception {
+    void failed_snapshot_keeps_the_member_running_and_the_previous_snapshot() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine() {
             private final AtomicInteger attempts = new AtomicInteger();
 
@@ -145,7 +145,7 @@ class SnapshotTest {
                     case 3 -> CompletableFuture.failedFuture(new IOException("no space left on device"));
                     case 4 -> throw new IllegalStateException("broken");
                     case 5 -> {
-                        Files.createDirectories(target.resolve("__raft_snapshot_meta/in the way of the list of files"));
+                        Files.createDirectories(target.resolve("__raft_snapshot_meta/obstacle"));
                         yield super.saveSnapshot(target);
                     }
                     default -> super.saveSnapshot(target);
@@ -159,7 +159,7 @@ class SnapshotTest {
             for (int i = 0; i < 4; i++) {
                 write(consensus, "b" + i + "-", 10);
                 assertThatThrownBy(() -> consensus.snapshot().get(60, TimeUnit.SECONDS))
-                        .hasMessageContaining("no snapshot");
+                        .hasMessageContaining("snapshot failed");
             }
             assertThat(consensus.snapshot().get(60, TimeUnit.SECONDS)).isEqualTo(first + 40);
             write(consensus, "c", 10);
@@ -173,7 +173,7 @@ class SnapshotTest {
     }
 
     @Test
-    void a_snapshot_that_cannot_be_loaded_refuses_to_start() throws Exception {
+    void unloadable_snapshot_prevents_startup() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine();
         try (Consensus consensus = start(machine)) {
             machine.awaitLeading();
@@ -183,10 +183,12 @@ class SnapshotTest {
         RecordingStateMachine broken = new RecordingStateMachine() {
             @Override
             public synchronized void loadSnapshot(Path source, long lastIncludedIndex) throws IOException {
-                throw new IOException("what is this?");
+                throw new IOException("unreadable snapshot");
             }
         };
-        assertThatThrownBy(() -> start(broken)).isInstanceOf(IOException.class).hasRootCauseMessage("what is this?");
+        assertThatThrownBy(() -> start(broken))
+                .isInstanceOf(IOException.class)
+                .hasRootCauseMessage("unreadable snapshot");
         RecordingStateMachine after = new RecordingStateMachine();
         try (Consensus consensus = start(after)) {
             after.awaitLeading();

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A member refuses to start on files that it will need one day and that are not what it wrote. */
+/** Checks that a member does not start if its snapshot or vote file is missing or modified. */
 class StartChecksTest {
     private static final MemberId SELF = new MemberId(7);
 
@@ -51,7 +51,7 @@ class StartChecksTest {
         return JraftConsensus.start(config, machine, Transport.none());
     }
 
-    /** Runs a member that writes and takes so many snapshots. */
+    /** Runs a member that writes an entry and takes a snapshot {@code count} times. */
     private void run(int count) throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine();
         try (Consensus consensus = start(machine)) {
@@ -71,7 +71,7 @@ class StartChecksTest {
         }
     }
 
-    private void assertRefused(Path file, String reason) {
+    private void assertStartFails(Path file, String reason) {
         assertThatThrownBy(() -> start(new RecordingStateMachine()))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining(file.toString())
@@ -96,30 +96,30 @@ class StartChecksTest {
     }
 
     @Test
-    void missing_or_shortened_files_of_the_snapshot() throws Exception {
+    void missing_or_truncated_snapshot_file_prevents_startup() throws Exception {
         run(1);
         List<Path> files = snapshotFiles();
         assertThat(files).hasSizeGreaterThanOrEqualTo(2);
         for (Path file : files) {
             byte[] content = Files.readAllBytes(file);
             Files.delete(file);
-            assertRefused(file, "snapshot");
+            assertStartFails(file, "snapshot");
             Files.write(file, Arrays.copyOf(content, content.length - 1));
-            assertRefused(file, "snapshot");
+            assertStartFails(file, "snapshot");
             Files.write(file, content);
         }
         assertStarts();
     }
 
     @Test
-    void a_list_of_the_snapshots_files_that_belongs_to_another_snapshot() throws Exception {
+    void metadata_of_another_snapshot_prevents_startup() throws Exception {
         run(1);
-        Path list = snapshotFiles().stream()
+        Path metaFile = snapshotFiles().stream()
                 .filter(file -> file.endsWith("__raft_snapshot_meta"))
                 .findFirst()
                 .orElseThrow();
-        byte[] older = Files.readAllBytes(list);
-        Path snapshot = list.getParent();
+        byte[] older = Files.readAllBytes(metaFile);
+        Path snapshot = metaFile.getParent();
         run(1);
         assertThat(snapshot).isNotNull().doesNotExist();
         Path newer = snapshotFiles().stream()
@@ -127,53 +127,53 @@ class StartChecksTest {
                 .findFirst()
                 .orElseThrow();
         Files.write(newer, older);
-        assertRefused(newer, "it is not of entry");
+        assertStartFails(newer, "expected index");
     }
 
     @Test
-    void a_snapshot_in_which_a_voter_has_become_another() throws Exception {
+    void modified_snapshot_configuration_prevents_startup() throws Exception {
         run(1);
-        Path list = snapshots().resolve("snapshot_" + newestSnapshot() + "/__raft_snapshot_meta");
-        String content = Files.readString(list, StandardCharsets.ISO_8859_1);
-        Files.writeString(list, content.replaceFirst("[0-9a-e]:1", "f:1"), StandardCharsets.ISO_8859_1);
-        assertRefused(list, "checksum");
+        Path metaFile = snapshots().resolve("snapshot_" + newestSnapshot() + "/__raft_snapshot_meta");
+        String content = Files.readString(metaFile, StandardCharsets.ISO_8859_1);
+        Files.writeString(metaFile, content.replaceFirst("[0-9a-e]:1", "f:1"), StandardCharsets.ISO_8859_1);
+        assertStartFails(metaFile, "checksum");
     }
 
     @Test
-    void a_log_that_begins_after_a_snapshot_that_is_gone() throws Exception {
+    void missing_snapshot_before_a_truncated_log_prevents_startup() throws Exception {
         run(3);
         Path newest = snapshots().resolve("snapshot_" + newestSnapshot());
-        Path aside = directory.resolve("aside");
-        Files.move(newest, aside);
-        assertRefused(snapshots(), "holds no snapshot");
-        Files.move(aside, newest);
+        Path moved = directory.resolve("aside");
+        Files.move(newest, moved);
+        assertStartFails(snapshots(), "holds no snapshot");
+        Files.move(moved, newest);
         assertStarts();
     }
 
     @Test
-    void a_vote_that_is_missing_damaged_or_older_than_the_log() throws Exception {
+    void missing_corrupt_or_stale_vote_file_prevents_startup() throws Exception {
         run(0);
         byte[] first = Files.readAllBytes(vote());
         run(1);
         byte[] second = Files.readAllBytes(vote());
         Files.delete(vote());
-        assertRefused(vote(), "is missing");
+        assertStartFails(vote(), "is missing");
         for (int at = 0; at < second.length; at++) {
             byte[] damaged = second.clone();
             damaged[at] ^= 0x10;
             Files.write(vote(), damaged);
-            assertRefused(vote(), at < 4 ? "not a state file" : "");
+            assertStartFails(vote(), at < 4 ? "not a state file" : "");
         }
         Files.write(vote(), first);
-        assertRefused(vote(), "but the log holds entries of term");
+        assertStartFails(vote(), "but the log holds entries of term");
         Files.write(vote(), second);
         assertStarts();
     }
 
-    /** A new member is sent what was written before it came; it may end in the middle of that. */
+    /** A new member may crash while it is still receiving entries from before it was added. */
     @ParameterizedTest
     @ValueSource(ints = {0, 2})
-    void a_member_that_its_log_does_not_name_yet_starts_and_waits(int snapshots) throws Exception {
+    void member_outside_its_logs_configuration_starts_as_a_follower(int snapshots) throws Exception {
         run(snapshots);
         RecordingStateMachine machine = new RecordingStateMachine();
         try (Consensus consensus = start(new MemberId(8), machine)) {
@@ -184,7 +184,7 @@ class StartChecksTest {
     }
 
     @Test
-    void a_member_without_any_file_is_new_and_starts() throws Exception {
+    void member_without_files_starts() throws Exception {
         assertStarts();
         assertStarts();
     }

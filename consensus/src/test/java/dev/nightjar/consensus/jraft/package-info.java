@@ -2,6 +2,6 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Tests of how the engine is driven: failures, overload, the class path. */
+/** Tests of the JRaft adapter: startup, failures, overload and the class path. */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.consensus.jraft;

@@ -32,10 +32,10 @@ public final class EngineTransport implements Transport {
     @Override
     public void start(Receiver newReceiver) {
         setReceiver(newReceiver);
-        for (Lane channel : Lane.values()) {
+        for (Channel channel : Channel.values()) {
             network.serve(toPeerChannel(channel), (from, request) -> receive(from, channel, request));
         }
-        network.whenEnded(newReceiver::processEnded);
+        network.whenEnded(newReceiver::onPeerExit);
     }
 
     private void setReceiver(@Nullable Receiver newReceiver) {
@@ -47,7 +47,7 @@ public final class EngineTransport implements Transport {
         }
     }
 
-    private CompletableFuture<ByteBuffer> receive(MemberId from, Lane channel, ByteBuffer request) {
+    private CompletableFuture<ByteBuffer> receive(MemberId from, Channel channel, ByteBuffer request) {
         deliveryLock.readLock().lock();
         try {
             return receiver == null
@@ -58,7 +58,7 @@ public final class EngineTransport implements Transport {
         }
     }
 
-    private static PeerLane toPeerChannel(Lane channel) {
+    private static PeerLane toPeerChannel(Channel channel) {
         return switch (channel) {
             case LOG -> PeerLane.LOG;
             case CONTROL -> PeerLane.CONTROL;
@@ -67,7 +67,7 @@ public final class EngineTransport implements Transport {
     }
 
     @Override
-    public CompletableFuture<ByteBuffer> send(MemberId target, Lane channel, ByteBuffer request, Duration timeout) {
+    public CompletableFuture<ByteBuffer> send(MemberId target, Channel channel, ByteBuffer request, Duration timeout) {
         return network.send(target, toPeerChannel(channel), request, timeout);
     }
 

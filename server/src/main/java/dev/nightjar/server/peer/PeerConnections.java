@@ -58,7 +58,7 @@ public final class PeerConnections implements PeerNetwork {
 
     private final PeerLink.Listener linkListener = new PeerLink.Listener() {
         @Override
-        public void localMemberRemoved() {
+        public void onLocalMemberRemoved() {
             localMemberRemoved = true;
         }
 

@@ -58,7 +58,7 @@ final class PeerLink implements ClientStream.Listener {
     /** Receives what the connection reveals about the membership. Called on the event loop. */
     interface Listener {
         /** Called when the peer reports that the local member has been removed from the cluster. */
-        void localMemberRemoved();
+        void onLocalMemberRemoved();
 
         /** Called when the peer's process has exited. */
         void onPeerExited(MemberId member);
@@ -301,7 +301,7 @@ final class PeerLink implements ClientStream.Listener {
         backoffEndNanos = System.nanoTime() + backoffNanos;
         consecutiveFailures++;
         if (refused && text.equals(PeerProtocol.MEMBER_REMOVED)) {
-            listener.localMemberRemoved();
+            listener.onLocalMemberRemoved();
         }
         detectExit(text, backoffNanos);
         if (!closedPermanently) {

@@ -10,8 +10,8 @@ import com.google.protobuf.Message;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * Parses snapshot metadata, the only message that JRaft reads from a file here. The original loads all message classes by
- * names that it reads from a binary resource, which is slow and fails once the classes are relocated.
+ * Parses snapshot metadata, the only message that JRaft reads from a file here. The original loads all message classes
+ * by name from a binary resource, which is slow and fails once the classes are relocated.
  */
 @NullMarked
 public final class ProtobufMsgFactory {

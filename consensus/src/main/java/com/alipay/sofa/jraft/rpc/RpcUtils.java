@@ -6,7 +6,7 @@ package com.alipay.sofa.jraft.rpc;
 
 import com.alipay.sofa.jraft.Closure;
 import com.alipay.sofa.jraft.Status;
-import dev.nightjar.consensus.jraft.EngineTasks;
+import dev.nightjar.consensus.jraft.JraftTasks;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import org.jspecify.annotations.NullMarked;
@@ -14,7 +14,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Runs tasks, mostly heartbeats, on the threads of their member. The original has a static pool that never shrinks. */
+/**
+ * Runs tasks, mostly heartbeats, on the owning member's threads. The original uses a static pool that never shrinks.
+ */
 @NullMarked
 public final class RpcUtils {
     private static final Logger LOG = LoggerFactory.getLogger(RpcUtils.class);
@@ -22,7 +24,7 @@ public final class RpcUtils {
     private RpcUtils() {}
 
     public static Future<?> runInThread(Runnable task) {
-        return EngineTasks.fork(task);
+        return JraftTasks.fork(task);
     }
 
     public static @Nullable Future<?> runClosureInThread(@Nullable Closure done, Status status) {

@@ -4,14 +4,16 @@
  */
 package com.alipay.sofa.jraft.util;
 
-import dev.nightjar.consensus.jraft.EngineTasks;
+import dev.nightjar.consensus.jraft.JraftTasks;
 import java.util.Locale;
 import java.util.concurrent.ThreadFactory;
 import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Creates daemon threads that their member joins when it is closed. JRaft does not wait for its threads to exit. */
+/**
+ * Creates daemon threads that the owning member joins when it is closed. JRaft does not wait for its threads to exit.
+ */
 @NullMarked
 public final class NamedThreadFactory implements ThreadFactory {
     private static final Logger LOG = LoggerFactory.getLogger(NamedThreadFactory.class);
@@ -20,7 +22,7 @@ public final class NamedThreadFactory implements ThreadFactory {
 
     public NamedThreadFactory(String prefix, boolean daemon) {
         String name = prefix.endsWith("-") ? prefix.substring(0, prefix.length() - 1) : prefix;
-        delegate = EngineTasks.threadFactory("nightjar-" + name.toLowerCase(Locale.ROOT));
+        delegate = JraftTasks.threadFactory("nightjar-" + name.toLowerCase(Locale.ROOT));
     }
 
     @Override

@@ -7,8 +7,8 @@ package com.alipay.sofa.jraft.util;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * Reports that there are no signals. The original takes over SIGUSR2 even if no handler is configured, and the JVM needs
- * that signal to sample threads for a profile.
+ * Disables JRaft's signal handling. The original takes over SIGUSR2 even if no handler is configured, and the JVM needs
+ * that signal to sample threads for profiling.
  */
 @NullMarked
 public final class SignalHelper {

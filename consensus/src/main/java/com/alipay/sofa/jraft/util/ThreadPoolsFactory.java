@@ -8,18 +8,18 @@ import com.alipay.sofa.jraft.Closure;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.closure.InternalClosure;
 import com.alipay.sofa.jraft.rpc.RpcUtils;
-import dev.nightjar.consensus.jraft.EngineTasks;
+import dev.nightjar.consensus.jraft.JraftTasks;
 import java.util.concurrent.Future;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
-/** Runs tasks on the threads of their member. The original has static pools, and cannot unregister a group. */
+/** Runs tasks on the owning member's threads. The original uses static pools and cannot unregister a group. */
 @NullMarked
 public final class ThreadPoolsFactory {
     private ThreadPoolsFactory() {}
 
     public static Future<?> runInThread(String groupId, Runnable task) {
-        return EngineTasks.submit(groupId, task);
+        return JraftTasks.submit(groupId, task);
     }
 
     public static @Nullable Future<?> runClosureInThread(String groupId, @Nullable Closure done) {
@@ -32,6 +32,6 @@ public final class ThreadPoolsFactory {
         }
         Runnable task = RpcUtils.toTask(done, status);
         // Internal closures may wait for the disk, so an event loop must not run them.
-        return done instanceof InternalClosure ? EngineTasks.fork(groupId, task) : EngineTasks.submit(groupId, task);
+        return done instanceof InternalClosure ? JraftTasks.fork(groupId, task) : JraftTasks.submit(groupId, task);
     }
 }

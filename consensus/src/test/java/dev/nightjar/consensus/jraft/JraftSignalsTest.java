@@ -20,14 +20,14 @@ import jdk.jfr.consumer.RecordingStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class EngineSignalsTest {
+class JraftSignalsTest {
     private static final MemberId SELF = new MemberId(7);
 
     @TempDir
     Path directory;
 
     @Test
-    void threads_can_still_be_sampled_for_a_profile() throws Exception {
+    void jfr_can_sample_threads_while_a_member_runs() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine();
         ConsensusConfig config = ConsensusConfig.of(
                 SELF, List.of(SELF), directory.resolve("wal"), directory.resolve("snap"), System::nanoTime);
@@ -40,7 +40,7 @@ class EngineSignalsTest {
             profile.startAsync();
             long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
             while (sampled.getCount() > 0 && System.nanoTime() < end) {
-                Thread.onSpinWait(); // somebody has to work for there to be something to see
+                Thread.onSpinWait(); // gives the profiler a running thread to sample
             }
         }
         assertThat(sampled.getCount()).isZero();

@@ -12,23 +12,23 @@ import dev.nightjar.consensus.log.HostileFiles;
 import java.io.IOException;
 import java.util.Random;
 
-/** The hostile disks of one member, one for its log and one for its vote. */
-public final class Disks {
+/** The fault-injecting file systems of one member: one for the log and one for the vote file. */
+public final class MemberDisks {
     private HostileFiles log = new HostileFiles();
     private HostileFiles vote = new HostileFiles();
 
-    /** Starts a member on what the disks hold. */
+    /** Starts a member on these file systems. */
     public Consensus start(ConsensusConfig config, StateMachine stateMachine, Transport transport) throws IOException {
         return JraftConsensus.start(config, stateMachine, transport, log, vote);
     }
 
-    /** The power goes: from now on every step of the running member fails. */
+    /** Simulates a power failure, after which all I/O fails. */
     public void cutPower() {
         log.failNext(HostileFiles.Fault.CRASH);
         vote.failNext(HostileFiles.Fault.CRASH);
     }
 
-    /** The power comes back after {@link #cutPower}, once the member is gone. */
+    /** Recovers from {@link #cutPower}. The member must have been stopped. */
     public void restorePower(Random random) {
         log = log.afterPowerCut(random);
         vote = vote.afterPowerCut(random);

@@ -8,12 +8,12 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Lets the apply thread wait until this member's own log has an entry on the disk. An entry counts as soon as a majority
- * has it, which on a member with a slow disk may be sooner. If such an entry was applied, and then the power failed, the
- * state machine could have kept what the log has lost. The term matters too: the disk may still hold a deposed leader's
- * entry at that index.
+ * Lets the apply thread wait until this member's own log has an entry on the disk. An entry counts as soon as a
+ * majority has it, which on a member with a slow disk may be sooner. If such an entry was applied, and then the power
+ * failed, the state machine could have kept what the log has lost. The term matters too: the disk may still hold a
+ * deposed leader's entry at that index.
  */
-final class OwnLog {
+final class DurableIndex {
     /** How soon a failure is noticed. */
     private static final long LOOK_MILLIS = 100;
 
@@ -28,7 +28,7 @@ final class OwnLog {
     }
 
     /** The log has grown. Log thread. */
-    synchronized void grown() {
+    synchronized void onAppend() {
         notifyAll();
     }
 

@@ -40,15 +40,15 @@ import org.slf4j.LoggerFactory;
  * Sends the engine's requests through the member's transport. Any thread; callbacks run on the executor that they name,
  * or on the transport's thread if they are short.
  */
-final class PeerRpcClient implements RpcClient {
-    private static final Logger LOG = LoggerFactory.getLogger(PeerRpcClient.class);
+final class RequestSender implements RpcClient {
+    private static final Logger LOG = LoggerFactory.getLogger(RequestSender.class);
 
     private volatile BooleanSupplier closed = () -> false;
     private volatile Transport transport = Transport.none();
     private volatile Predicate<Message> sendFilter = _ -> true;
     private volatile LogEnds logEnds = new LogEnds();
-    private volatile CommitNews commitNews = new CommitNews((_, _) -> {}, () -> {});
-    private volatile Heartbeats heartbeats = new Heartbeats(0, () -> 0, LogObserver.NONE);
+    private volatile CommitNotifier commitNews = new CommitNotifier((_, _) -> {}, () -> {});
+    private volatile HeartbeatMonitor heartbeats = new HeartbeatMonitor(0, () -> 0, LogObserver.NONE);
     private volatile LogObserver observer = LogObserver.NONE;
     private volatile LongSupplier nanoClock = () -> 0;
     private volatile SendWindow sendWindow = new SendWindow(0, Duration.ZERO);
@@ -117,7 +117,7 @@ final class PeerRpcClient implements RpcClient {
         if (message instanceof InstallSnapshotRequest) {
             SnapshotTransfers.watch(observer.snapshotTo(call.target), response);
         } else if (message instanceof AppendEntriesRequest append && append.getEntriesCount() > 0) {
-            commitNews.sent(call.target, append); // after the send, so that no notification overtakes the entries
+            commitNews.onSent(call.target, append); // after the send, so that no notification overtakes the entries
         }
         var _ = response.whenComplete(call::arrived);
         call.sender = null;
@@ -126,12 +126,12 @@ final class PeerRpcClient implements RpcClient {
     /** Sends a message; never throws. */
     static CompletableFuture<ByteBuffer> send(
             Transport transport, MemberId target, Message message, long timeoutMillis) {
-        return send(transport, target, PeerMessages.laneOf(message), message, timeoutMillis);
+        return send(transport, target, PeerMessages.channelOf(message), message, timeoutMillis);
     }
 
     /** Sends a message on a given lane; never throws. */
     static CompletableFuture<ByteBuffer> send(
-            Transport transport, MemberId target, Transport.Lane lane, Message message, long timeoutMillis) {
+            Transport transport, MemberId target, Transport.Channel lane, Message message, long timeoutMillis) {
         try {
             return transport.send(target, lane, PeerMessages.encode(message), Duration.ofMillis(timeoutMillis));
         } catch (RuntimeException e) {
@@ -155,7 +155,7 @@ final class PeerRpcClient implements RpcClient {
             this.callback = callback;
             if (request instanceof AppendEntriesRequest append) {
                 if (append.getEntriesCount() > 0) {
-                    sendWindow.sending(target, append.getData().size());
+                    sendWindow.onSend(target, append.getData().size());
                 } else {
                     heartbeats.sent(target, append.getTerm());
                 }
@@ -178,7 +178,7 @@ final class PeerRpcClient implements RpcClient {
                 boolean isDone = isShort(answer)
                         && executor instanceof SerialExecutor inOrder
                         && inOrder.tryRunInline(() -> {
-                            EngineTasks.runWithTasks(rest);
+                            JraftTasks.runInline(rest);
                             return true;
                         });
                 if (!isDone) {
@@ -203,16 +203,16 @@ final class PeerRpcClient implements RpcClient {
             return sender != Thread.currentThread()
                     && isSuccess(answer)
                     && !PeerMessages.isProbe(request)
-                    && commitNews.keepsUp(target);
+                    && commitNews.isKeepingUp(target);
         }
 
         private void finish(@Nullable Message answer, @Nullable Throwable failure) {
             if (request instanceof AppendEntriesRequest append && append.getEntriesCount() > 0) {
                 boolean accepted = isSuccess(answer);
                 long latencyNanos = nanoClock.getAsLong() - sentNanos;
-                sendWindow.completed(
+                sendWindow.onResponse(
                         target, append.getData().size(), accepted, latencyNanos, () -> deliver(answer, failure));
-                commitNews.answered(target, append, accepted);
+                commitNews.onResponse(target, append, accepted);
                 return;
             }
             if (request instanceof AppendEntriesRequest) {

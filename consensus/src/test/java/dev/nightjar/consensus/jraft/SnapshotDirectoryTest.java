@@ -16,7 +16,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class OwnerOnlySnapshotWriterTest {
+class SnapshotDirectoryTest {
     /** JRaft stops the member if closing fails, as it would on a disk that has filled up since the registration. */
     @Test
     void a_registered_snapshot_is_closed_without_another_write(@TempDir Path directory) throws IOException {

@@ -13,7 +13,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.google.protobuf.ByteString;
 import org.junit.jupiter.api.Test;
 
-class SnapshotMemoryTest {
+class TrimAppendTest {
     /** Entries 11 to 14, of one to four bytes. */
     private static final AppendEntriesRequest REQUEST = AppendEntriesRequest.newBuilder()
             .setGroupId("g")
@@ -38,30 +38,30 @@ class SnapshotMemoryTest {
                 .build();
     }
 
-    private static AppendEntriesRequest rest(long snapshotIndex) {
+    private static AppendEntriesRequest trimmed(long snapshotIndex) {
         return SnapshotMemory.withoutKnown(REQUEST, new LogId(snapshotIndex, 2));
     }
 
     @Test
-    void entries_in_the_snapshot_are_left_out_and_the_rest_follows_it() {
-        AppendEntriesRequest rest = rest(12);
-        assertThat(rest.getPrevLogIndex()).isEqualTo(12);
-        assertThat(rest.getPrevLogTerm()).isEqualTo(2);
-        assertThat(rest.getEntriesList()).containsExactly(entry(3), entry(4));
-        assertThat(rest.getData().toStringUtf8()).isEqualTo("cccdddd");
+    void entries_covered_by_the_snapshot_are_trimmed() {
+        AppendEntriesRequest trimmed = trimmed(12);
+        assertThat(trimmed.getPrevLogIndex()).isEqualTo(12);
+        assertThat(trimmed.getPrevLogTerm()).isEqualTo(2);
+        assertThat(trimmed.getEntriesList()).containsExactly(entry(3), entry(4));
+        assertThat(trimmed.getData().toStringUtf8()).isEqualTo("cccdddd");
     }
 
     @Test
-    void of_a_request_that_is_all_in_the_snapshot_only_the_sign_of_life_is_left() {
-        AppendEntriesRequest rest = rest(20);
-        assertThat(rest.getPrevLogIndex()).isEqualTo(20);
-        assertThat(rest.getEntriesCount()).isZero();
-        assertThat(rest.getData().isEmpty()).isTrue();
-        assertThat(rest.getCommittedIndex()).isEqualTo(9);
+    void request_fully_covered_by_the_snapshot_is_left_without_entries() {
+        AppendEntriesRequest trimmed = trimmed(20);
+        assertThat(trimmed.getPrevLogIndex()).isEqualTo(20);
+        assertThat(trimmed.getEntriesCount()).isZero();
+        assertThat(trimmed.getData().isEmpty()).isTrue();
+        assertThat(trimmed.getCommittedIndex()).isEqualTo(9);
     }
 
     @Test
-    void a_request_that_begins_after_the_snapshot_stays_as_it_is() {
-        assertThat(rest(10)).isSameAs(REQUEST);
+    void request_that_starts_after_the_snapshot_is_unchanged() {
+        assertThat(trimmed(10)).isSameAs(REQUEST);
     }
 }

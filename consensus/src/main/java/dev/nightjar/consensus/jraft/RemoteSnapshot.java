@@ -38,24 +38,30 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** A snapshot on the leader's disk. One thread reads; any may {@link #cancel}. */
-final class OfferedSnapshot implements IncomingFiles.Source {
-    /** Enough for a piece over a link of 250 kbit/s. */
-    private static final Duration PIECE_LIMIT = Duration.ofSeconds(30);
+/**
+ * Reads a snapshot from the leader in chunks, with read-ahead on high-latency links. Not thread-safe, except for
+ * {@link #cancel}.
+ */
+final class RemoteSnapshot implements IncomingFiles.Source {
+    /** Enough for one chunk at 250 kbit/s. */
+    private static final Duration CHUNK_TIMEOUT = Duration.ofSeconds(30);
 
-    /** The leader, as {@link PeerIds} names it, and the number under which it keeps the snapshot open. */
-    private static final Pattern ADDRESS = Pattern.compile("remote://(m[0-9a-f]{1,16}:1)/(\\d{1,19})");
+    /** JRaft's snapshot URI: the leader's {@linkplain PeerIds peer ID} and the ID of its open snapshot reader. */
+    private static final Pattern URI_PATTERN = Pattern.compile("remote://(m[0-9a-f]{1,16}:1)/(\\d{1,19})");
 
     /** Requests in flight: 7 MiB, or 140 MB/s at a round trip of 50 ms. */
     private static final int MAX_REQUESTS = 8;
 
-    /** One request is in flight per this much round-trip time. Nearby there is only one, which CopyPace relies on. */
+    /**
+     * One request is in flight per this much round-trip time. A nearby leader thus sees only one at a time, which its
+     * throttle relies on.
+     */
     private static final long NANOS_PER_REQUEST = TimeUnit.MILLISECONDS.toNanos(5);
 
     private record Chunk(String name, long offset, CompletableFuture<ByteBuffer> response) {}
 
     private final Transport transport;
-    private final String address;
+    private final String uri;
     private final LongSupplier nanoClock;
     private final MemberId leader;
     private final long readerId;
@@ -65,27 +71,27 @@ final class OfferedSnapshot implements IncomingFiles.Source {
     private final Queue<Chunk> requested = new ArrayDeque<>();
 
     private long minLatencyNanos = Long.MAX_VALUE;
-    private volatile CompletableFuture<ByteBuffer> underWay = new CompletableFuture<>();
+    private volatile CompletableFuture<ByteBuffer> currentResponse = new CompletableFuture<>();
     private volatile boolean canceled;
 
-    /** The leader has not sent a piece: it is not reached, or it offers the snapshot no more. */
-    static final class NotSentException extends IOException {
+    /** The leader is unreachable or no longer offers the snapshot. */
+    static final class UnavailableException extends IOException {
         private static final long serialVersionUID = 1;
 
-        NotSentException(@Nullable String reason) {
+        UnavailableException(@Nullable String reason) {
             super(reason);
         }
     }
 
-    /** @throws IllegalArgumentException if that is not how the engine says where a snapshot is */
-    OfferedSnapshot(Transport transport, String address, LongSupplier nanoClock) {
+    /** @throws IllegalArgumentException if the URI is malformed */
+    RemoteSnapshot(Transport transport, String uri, LongSupplier nanoClock) {
         this.nanoClock = nanoClock;
-        Matcher parts = ADDRESS.matcher(address);
+        Matcher parts = URI_PATTERN.matcher(uri);
         if (!parts.matches()) {
-            throw new IllegalArgumentException("not the address of a snapshot");
+            throw new IllegalArgumentException("malformed snapshot URI");
         }
         this.transport = transport;
-        this.address = address;
+        this.uri = uri;
         this.leader = PeerIds.memberOf(PeerId.parsePeer(parts.group(1)));
         this.readerId = Long.parseLong(parts.group(2));
     }
@@ -94,31 +100,30 @@ final class OfferedSnapshot implements IncomingFiles.Source {
         return leader;
     }
 
-    /** Asks which files it has, and up to which entry. The engine sends that in one piece, however long. */
-    LocalSnapshotMetaTable readTable() throws IOException {
+    /** Fetches the snapshot's metadata and file list. JRaft sends these in one response, regardless of their size. */
+    LocalSnapshotMetaTable readMetadata() throws IOException {
         LocalSnapshotMetaTable table = new LocalSnapshotMetaTable(new RaftOptions());
         if (!table.loadFromIoBufferAsRemote(read(Snapshot.JRAFT_SNAPSHOT_META_FILE, 0))
                 || !table.hasMeta()
                 || !SnapshotFiles.matchesChecksum(table)) {
-            throw new IOException("it is damaged on the leader's disk, in the list of its files and members");
+            throw new IOException("the snapshot metadata is damaged on the leader");
         }
         return table;
     }
 
-    /** The files of its table. One that the leader has not tagged is known again within this offer only. */
-    List<IncomingFiles.Wanted> files(LocalSnapshotMetaTable table) throws IOException {
-        List<IncomingFiles.Wanted> files = new ArrayList<>();
+    /** Returns the files that the metadata lists. The ID of a file without a content tag is valid only for this URI. */
+    List<IncomingFiles.RemoteFile> files(LocalSnapshotMetaTable table) throws IOException {
+        List<IncomingFiles.RemoteFile> files = new ArrayList<>();
         for (String name : new TreeSet<>(table.listFiles())) {
             LocalFileMeta meta = table.getFileMeta(name);
             long bytes = SnapshotFiles.sizeOf(meta);
             Path path = Path.of(name).normalize();
             if (bytes < 0 || path.isAbsolute() || path.startsWith("..")) {
-                throw new IOException("not a file of a snapshot: " + name);
+                throw new IOException("invalid snapshot file: " + name);
             }
-            String identity =
-                    leader + " " + name + " " + bytes + " " + (meta.hasChecksum() ? meta.getChecksum() : address);
+            String identity = leader + " " + name + " " + bytes + " " + (meta.hasChecksum() ? meta.getChecksum() : uri);
             fileSizes.put(name, bytes);
-            files.add(new IncomingFiles.Wanted(name, UUID.nameUUIDFromBytes(identity.getBytes(UTF_8)), bytes));
+            files.add(new IncomingFiles.RemoteFile(name, UUID.nameUUIDFromBytes(identity.getBytes(UTF_8)), bytes));
         }
         return files;
     }
@@ -136,25 +141,25 @@ final class OfferedSnapshot implements IncomingFiles.Source {
             request(name, offset);
         }
         readAhead(name, offset);
-        underWay = requested.remove().response;
+        currentResponse = requested.remove().response;
         if (canceled) {
             throw new CancellationException();
         }
         try {
-            ByteBuffer response = underWay.join();
+            ByteBuffer response = currentResponse.join();
             if (isRoundTrip) {
                 minLatencyNanos = Math.min(minLatencyNanos, nanoClock.getAsLong() - startNanos);
             }
             return switch (PeerMessages.decode(response)) {
-                case GetFileResponse piece
-                when !piece.hasErrorResponse() -> piece.getData().asReadOnlyByteBuffer();
-                case GetFileResponse refusal ->
-                    throw new NotSentException(refusal.getErrorResponse().getErrorMsg());
-                case ErrorResponse refusal -> throw new NotSentException(refusal.getErrorMsg());
-                default -> throw new IOException("the leader's answer is not a piece of a file");
+                case GetFileResponse chunk
+                when !chunk.hasErrorResponse() -> chunk.getData().asReadOnlyByteBuffer();
+                case GetFileResponse error ->
+                    throw new UnavailableException(error.getErrorResponse().getErrorMsg());
+                case ErrorResponse error -> throw new UnavailableException(error.getErrorMsg());
+                default -> throw new IOException("unexpected response to a file request");
             };
         } catch (CompletionException e) {
-            throw new NotSentException(
+            throw new UnavailableException(
                     Objects.requireNonNullElse(e.getCause(), e).getMessage());
         }
     }
@@ -174,13 +179,13 @@ final class OfferedSnapshot implements IncomingFiles.Source {
                 .setOffset(offset)
                 .setCount(RequestReceiver.MAX_CHUNK_BYTES)
                 .build();
-        long timeoutMillis = PIECE_LIMIT.toMillis() * (requested.size() + 1);
-        requested.add(new Chunk(name, offset, PeerRpcClient.send(transport, leader, request, timeoutMillis)));
+        long timeoutMillis = CHUNK_TIMEOUT.toMillis() * (requested.size() + 1);
+        requested.add(new Chunk(name, offset, RequestSender.send(transport, leader, request, timeoutMillis)));
     }
 
-    /** Ends the read that is under way, and all later ones. */
+    /** Cancels the read in progress and all later ones. */
     void cancel() {
         canceled = true;
-        underWay.cancel(false);
+        currentResponse.cancel(false);
     }
 }

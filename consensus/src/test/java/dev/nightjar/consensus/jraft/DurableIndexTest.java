@@ -13,15 +13,15 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
-class OwnLogTest {
-    private final AtomicLong end = new AtomicLong(5);
+class DurableIndexTest {
+    private final AtomicLong lastIndex = new AtomicLong(5);
     private final AtomicLong lastTerm = new AtomicLong(2);
     private final AtomicBoolean failed = new AtomicBoolean();
     private final CompletableFuture<Void> waiting = new CompletableFuture<>();
-    private final OwnLog log = new OwnLog();
+    private final DurableIndex log = new DurableIndex();
 
-    OwnLogTest() {
-        log.open(end::get, lastTerm::get);
+    DurableIndexTest() {
+        log.open(lastIndex::get, lastTerm::get);
     }
 
     private CompletableFuture<Void> await(long index) {
@@ -32,40 +32,40 @@ class OwnLogTest {
     }
 
     @Test
-    void an_entry_that_is_there_is_not_waited_for() {
+    void durable_entry_does_not_block() {
         log.await(5, 2, () -> true);
     }
 
     @Test
-    void an_entry_has_to_be_durable_here_before_it_is_applied() throws Exception {
+    void await_blocks_until_the_entry_is_durable() throws Exception {
         CompletableFuture<Void> applied = await(7);
         waiting.get(60, TimeUnit.SECONDS);
-        end.set(6);
-        log.grown();
+        lastIndex.set(6);
+        log.onAppend();
         assertThat(applied).isNotDone();
-        end.set(7);
-        log.grown();
+        lastIndex.set(7);
+        log.onAppend();
         applied.get(60, TimeUnit.SECONDS);
     }
 
     @Test
-    void a_deposed_leaders_entry_at_that_index_does_not_count() throws Exception {
+    void entry_of_an_earlier_term_at_the_same_index_does_not_count() throws Exception {
         lastTerm.set(1);
         CompletableFuture<Void> applied = await(4);
         waiting.get(60, TimeUnit.SECONDS);
         assertThat(applied).isNotDone();
         lastTerm.set(2);
-        log.grown();
+        log.onAppend();
         applied.get(60, TimeUnit.SECONDS);
     }
 
     @Test
-    void nobody_waits_for_a_log_that_has_failed() throws Exception {
+    void await_fails_when_the_log_has_failed() throws Exception {
         CompletableFuture<Void> applied = await(6);
         waiting.get(60, TimeUnit.SECONDS);
         failed.set(true);
         assertThatThrownBy(() -> applied.get(60, TimeUnit.SECONDS))
                 .hasCauseInstanceOf(IllegalStateException.class)
-                .hasMessageContaining("entry 6 did not get into the log");
+                .hasMessageContaining("entry 6 was not persisted");
     }
 }

@@ -30,12 +30,12 @@ import org.slf4j.LoggerFactory;
  * Translates the engine's callbacks for our state machine. Everything runs on the engine's apply thread, except that
  * {@link #failing} and the getters may be called by any thread.
  */
-final class StateMachineDriver implements StateMachine {
-    private static final Logger LOG = LoggerFactory.getLogger(StateMachineDriver.class);
+final class JraftStateMachine implements StateMachine {
+    private static final Logger LOG = LoggerFactory.getLogger(JraftStateMachine.class);
 
     private final dev.nightjar.consensus.StateMachine stateMachine;
     private final Snapshots snapshots;
-    private final OwnLog ownLog;
+    private final DurableIndex ownLog;
     private final Activity applying = new Activity("apply");
     private final MemberId self;
     private final Supplier<dev.nightjar.consensus.ConsensusStatus> status;
@@ -54,10 +54,10 @@ final class StateMachineDriver implements StateMachine {
         void committed(long term, long index);
     }
 
-    StateMachineDriver(
+    JraftStateMachine(
             dev.nightjar.consensus.StateMachine stateMachine,
             MemberId self,
-            OwnLog ownLog,
+            DurableIndex ownLog,
             Supplier<dev.nightjar.consensus.ConsensusStatus> status) {
         this.ownLog = ownLog;
         this.stateMachine = stateMachine;

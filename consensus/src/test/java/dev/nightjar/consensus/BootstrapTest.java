@@ -25,15 +25,15 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Members that begin with the same state, and what is left of them. */
+/** Tests bootstrapping a cluster from an initial state, and forcing a new cluster from one of its members. */
 @Timeout(300)
-class FoundedClusterTest {
+class BootstrapTest {
     private static final List<MemberId> MEMBERS = List.of(new MemberId(1), new MemberId(2), new MemberId(3));
 
     @TempDir
     Path directory;
 
-    private final Changes changes = new Changes();
+    private final ChangeSignal changes = new ChangeSignal();
     private final Map<MemberId, RecordingStateMachine> machines = new TreeMap<>();
 
     private ConsensusConfig config(MemberId member) {
@@ -42,7 +42,7 @@ class FoundedClusterTest {
     }
 
     private Consensus start(MemberId member, Transport transport) throws Exception {
-        RecordingStateMachine machine = new RecordingStateMachine(changes::happened);
+        RecordingStateMachine machine = new RecordingStateMachine(changes::signal);
         machines.put(member, machine);
         return JraftConsensus.start(config(member), machine, transport);
     }
@@ -57,8 +57,8 @@ class FoundedClusterTest {
         }
     }
 
-    /** Founds three members, writes to them, and stops them once all have all of it. */
-    private List<String> live(int beforeSnapshot, int afterSnapshot) throws Exception {
+    /** Bootstraps three members, writes to them, and stops them once all have applied everything. */
+    private List<String> runCluster(int beforeSnapshot, int afterSnapshot) throws Exception {
         for (MemberId member : MEMBERS) {
             RaftFiles.bootstrap(config(member), snapshot -> {
                 Files.writeString(
@@ -91,20 +91,20 @@ class FoundedClusterTest {
     }
 
     @Test
-    void members_that_are_founded_with_the_same_state_elect_a_leader_and_go_on_from_there() throws Exception {
-        assertThat(live(0, 3)).containsExactly("given", "b0", "b1", "b2");
+    void bootstrapped_members_elect_a_leader_and_keep_the_initial_state() throws Exception {
+        assertThat(runCluster(0, 3)).containsExactly("given", "b0", "b1", "b2");
     }
 
     @ParameterizedTest
     @CsvSource({"0, 5", "5, 0", "5, 5"})
-    void one_that_leaves_the_others_has_all_that_there_was_and_leads(int beforeSnapshot, int afterSnapshot)
+    void forced_new_cluster_keeps_all_entries_and_elects_its_only_member(int beforeSnapshot, int afterSnapshot)
             throws Exception {
-        List<String> expected = new ArrayList<>(live(beforeSnapshot, afterSnapshot));
+        List<String> expected = new ArrayList<>(runCluster(beforeSnapshot, afterSnapshot));
         MemberId last = MEMBERS.getLast();
-        for (int life = 0; life < 2; life++) {
+        for (int run = 0; run < 2; run++) {
             RaftFiles.forceNewCluster(
-                    config(last), List.of(ByteBuffer.wrap(("alone " + life).getBytes(StandardCharsets.UTF_8))));
-            expected.add("alone " + life);
+                    config(last), List.of(ByteBuffer.wrap(("alone " + run).getBytes(StandardCharsets.UTF_8))));
+            expected.add("alone " + run);
             for (int start = 0; start < 2; start++) {
                 try (Consensus consensus = start(last, Transport.none())) {
                     RecordingStateMachine machine = machine(last);

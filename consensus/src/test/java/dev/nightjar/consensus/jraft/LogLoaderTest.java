@@ -26,8 +26,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A log is read before its member starts: nobody may see the difference until then. */
-class ReadLogTest {
+/** Checks that loading the log has no side effects until the member starts. */
+class LogLoaderTest {
     private static final MemberId SELF = new MemberId(7);
     private static final int ENTRIES = 20;
 
@@ -50,7 +50,7 @@ class ReadLogTest {
         }
     }
 
-    /** The segment that was written last. */
+    /** Returns the last segment. */
     private Path segment() throws IOException {
         try (Stream<Path> files = Files.list(directory.resolve("wal"))) {
             return files.filter(file -> String.valueOf(file.getFileName()).startsWith("log-"))
@@ -69,20 +69,20 @@ class ReadLogTest {
         return content;
     }
 
-    /** Puts bytes where the next entry would be, as a crash may leave them, and returns their place. */
+    /** Simulates a torn write after the last entry, and returns its offset. */
     private int tear(Path segment) throws IOException {
         byte[] bytes = Files.readAllBytes(segment);
-        int end = bytes.length;
-        while (bytes[end - 1] == 0) {
-            end--;
+        int loadLastIndex = bytes.length;
+        while (bytes[loadLastIndex - 1] == 0) {
+            loadLastIndex--;
         }
-        bytes[end + 10] = 1;
+        bytes[loadLastIndex + 10] = 1;
         Files.write(segment, bytes);
-        return end + 10;
+        return loadLastIndex + 10;
     }
 
     @Test
-    void a_member_that_does_not_start_leaves_its_torn_log_as_it_was() throws Exception {
+    void torn_tail_is_repaired_only_when_the_member_starts() throws Exception {
         write();
         Path segment = segment();
         int torn = tear(segment);
@@ -98,7 +98,7 @@ class ReadLogTest {
         LogLoader log = LogLoader.start(config());
         try (Consensus consensus = JraftConsensus.start(log, machine, Transport.none())) {
             machine.awaitLeading();
-            log.close(); // it is the member's now
+            log.close(); // a no-op, because the member now owns the log
             RecordingStateMachine.propose(consensus, "one more").applied().get(20, TimeUnit.SECONDS);
             assertThat(Files.readAllBytes(segment))
                     .satisfiesAnyOf(
@@ -108,7 +108,7 @@ class ReadLogTest {
     }
 
     @Test
-    void a_log_that_is_not_there_is_not_made_by_reading_it() throws Exception {
+    void loading_does_not_create_a_missing_log() throws Exception {
         LogLoader.start(config()).close();
         assertThat(directory).isEmptyDirectory();
 
@@ -117,8 +117,8 @@ class ReadLogTest {
         assertThat(directory.resolve("wal")).isEmptyDirectory();
     }
 
-    /** Reads the log, gives it up and returns how many files of it are open still. */
-    private int openAfterGivingUp() throws IOException {
+    /** Loads and discards the log, and returns the number of files left open. */
+    private int openFilesAfterClose() throws IOException {
         CountingFiles files = new CountingFiles(FileSystem.real());
         LogLoader.start(config(), files).close();
         assertThat(files.opened()).isGreaterThan(1);
@@ -126,18 +126,18 @@ class ReadLogTest {
     }
 
     @Test
-    void a_reading_that_is_given_up_leaves_no_file_open() throws Exception {
+    void closing_an_unused_loader_closes_all_files() throws Exception {
         write();
-        assertThat(openAfterGivingUp()).isZero();
+        assertThat(openFilesAfterClose()).isZero();
 
         tear(segment());
-        assertThat(openAfterGivingUp()).isZero();
+        assertThat(openFilesAfterClose()).isZero();
 
         Path segment = segment();
         byte[] bytes = Files.readAllBytes(segment);
         bytes[200] ^= 1;
         Files.write(segment, bytes);
-        assertThat(openAfterGivingUp()).isZero();
+        assertThat(openFilesAfterClose()).isZero();
 
         CountingFiles files = new CountingFiles(FileSystem.real());
         try (LogLoader log = LogLoader.start(config(), files)) {
@@ -147,7 +147,7 @@ class ReadLogTest {
         assertThat(files.open()).isZero();
     }
 
-    private long end() throws IOException {
+    private long loadLastIndex() throws IOException {
         try (LogLoader log = LogLoader.start(config())) {
             return log.end();
         }
@@ -159,21 +159,21 @@ class ReadLogTest {
     }
 
     @Test
-    void where_a_log_ends_is_known_before_anything_is_written() throws Exception {
-        assertThat(end()).isZero();
+    void last_index_is_available_without_modifying_the_log() throws Exception {
+        assertThat(loadLastIndex()).isZero();
         write();
         long last = lastIndex();
         assertThat(last).isGreaterThanOrEqualTo(ENTRIES);
-        assertThat(end()).isEqualTo(last);
+        assertThat(loadLastIndex()).isEqualTo(last);
 
         tear(segment());
         Map<String, byte[]> torn = content();
-        assertThat(end()).isEqualTo(last);
+        assertThat(loadLastIndex()).isEqualTo(last);
         assertThat(content()).usingRecursiveComparison().isEqualTo(torn);
     }
 
     @Test
-    void a_log_that_is_behind_the_newest_snapshot_ends_with_that_and_is_no_obstacle() throws Exception {
+    void log_behind_the_latest_snapshot_reports_the_snapshot_index_and_starts() throws Exception {
         write();
         Map<String, byte[]> older = content();
         long snapshot = writeMoreAndTakeSnapshot();
@@ -190,9 +190,9 @@ class ReadLogTest {
         }
         assertThat(lastIndex()).isLessThan(last);
 
-        assertThat(end()).isEqualTo(snapshot);
+        assertThat(loadLastIndex()).isEqualTo(snapshot);
         write();
-        assertThat(end()).isGreaterThanOrEqualTo(snapshot + ENTRIES);
+        assertThat(loadLastIndex()).isGreaterThanOrEqualTo(snapshot + ENTRIES);
     }
 
     private long writeMoreAndTakeSnapshot() throws Exception {
@@ -205,7 +205,7 @@ class ReadLogTest {
     }
 
     @Test
-    void damage_is_told_when_the_member_starts() throws Exception {
+    void corruption_is_reported_when_the_member_starts() throws Exception {
         write();
         Path segment = segment();
         byte[] bytes = Files.readAllBytes(segment);

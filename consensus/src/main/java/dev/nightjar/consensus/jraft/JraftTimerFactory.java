@@ -18,11 +18,11 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs JRaft's timers on the {@link TaskRunner} of the member that is being initialized. JRaft's own wheels tick every
- * millisecond, and its timeouts block for as long as the disk does. Found by JRaft as a service.
+ * Runs JRaft's timers on the {@link TaskRunner} of the member that is being initialized. JRaft's own timer wheels tick
+ * every millisecond, and its timer tasks block for as long as the disk does. Loaded through JRaft's SPI.
  */
 @SPI(name = "nightjar", priority = 100)
-public final class EngineTimers implements RaftTimerFactory {
+public final class JraftTimerFactory implements RaftTimerFactory {
 
     @Override
     public Timer getElectionTimer(boolean shared, String name) {
@@ -59,7 +59,7 @@ public final class EngineTimers implements RaftTimerFactory {
         return new MemberScheduler();
     }
 
-    /** One-shot timeouts. Stopping it stops nothing: its owner cancels its own timeouts. */
+    /** Schedules one-shot timeouts. {@link #stop} does nothing, because JRaft cancels its timeouts individually. */
     private static final class MemberTimer implements Timer {
         private final Scheduler scheduler = new MemberScheduler();
 
@@ -76,7 +76,6 @@ public final class EngineTimers implements RaftTimerFactory {
         }
     }
 
-    /** A timeout of the engine. */
     private static final class ScheduledTimeout implements Timeout, Runnable {
         private final Timer timer;
         private final TimerTask task;
@@ -92,7 +91,7 @@ public final class EngineTimers implements RaftTimerFactory {
             try {
                 task.run(this);
             } catch (Exception e) {
-                // The engine's tasks log their own failures; this satisfies the interface.
+                // JRaft's tasks catch and log their own exceptions.
                 throw new IllegalStateException("timer task failed", e);
             }
         }
@@ -126,15 +125,14 @@ public final class EngineTimers implements RaftTimerFactory {
         }
     }
 
-    /** The engine's scheduler. */
     private static final class MemberScheduler implements Scheduler {
-        private final EngineTasks.Owner owner = EngineTasks.OWNER.get();
+        private final JraftTasks.Owner owner = JraftTasks.OWNER.get();
 
-        /** Rejects timeouts once the member is closed, which JRaft expects of a scheduler. */
+        /** Throws {@code RejectedExecutionException} once the member is closed, as JRaft expects. */
         @Override
         public ScheduledFuture<?> schedule(Runnable command, long delay, TimeUnit unit) {
             return owner.tasks()
-                    .schedule(() -> ScopedValue.where(EngineTasks.OWNER, owner).run(command), delay, unit);
+                    .schedule(() -> ScopedValue.where(JraftTasks.OWNER, owner).run(command), delay, unit);
         }
 
         @Override

@@ -11,10 +11,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 
 /**
- * Notices that a leader sends heartbeats too late. The next one to a follower is due an interval after the last, or when
- * that was answered, if that takes longer: the engine has no two of them under way. Any thread.
+ * Notices that a leader sends heartbeats too late. The next one to a follower is due an interval after the last, or
+ * when that was answered, if that takes longer: the engine has no two of them under way. Any thread.
  */
-final class Heartbeats {
+final class HeartbeatMonitor {
     private final long intervalNanos;
     private final LongSupplier ticker;
     private final LogObserver observer;
@@ -23,7 +23,7 @@ final class Heartbeats {
     /** @param term in another one the follower had another leader meanwhile */
     private record Due(long term, long nanos) {}
 
-    Heartbeats(long intervalNanos, LongSupplier ticker, LogObserver observer) {
+    HeartbeatMonitor(long intervalNanos, LongSupplier ticker, LogObserver observer) {
         this.intervalNanos = intervalNanos;
         this.ticker = ticker;
         this.observer = observer;

@@ -12,11 +12,11 @@ import com.google.protobuf.ByteString;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-final class BacklogTest {
+final class ApplyBacklogTest {
     private long applied = 10;
-    private final Backlog backlog = new Backlog(200, () -> applied);
+    private final ApplyBacklog backlog = new ApplyBacklog(200, () -> applied);
 
-    /** One entry of a hundred bytes. */
+    /** Returns a request with one entry of 100 bytes. */
     private static AppendEntriesRequest entry(long index, long committedIndex) {
         return AppendEntriesRequest.newBuilder()
                 .setPrevLogIndex(index - 1)
@@ -33,42 +33,42 @@ final class BacklogTest {
     }
 
     @Test
-    void entries_are_refused_until_some_are_applied_and_the_leader_begins_again() {
-        assertThat(backlog.admits(entry(13, 50))).isFalse();
+    void entries_are_rejected_until_the_backlog_shrinks_and_the_leader_probes() {
+        assertThat(backlog.admit(entry(13, 50))).isFalse();
         applied = 11;
-        assertThat(backlog.admits(entry(14, 50))).isFalse();
-        assertThat(backlog.admits(entry(13, 50).toBuilder()
+        assertThat(backlog.admit(entry(14, 50))).isFalse();
+        assertThat(backlog.admit(entry(13, 50).toBuilder()
                         .clearEntries()
                         .setData(ByteString.EMPTY)
                         .buildPartial()))
                 .isTrue();
-        assertThat(backlog.admits(entry(13, 50))).isTrue();
+        assertThat(backlog.admit(entry(13, 50))).isTrue();
     }
 
     @Test
-    void a_heartbeat_is_never_refused() {
-        assertThat(backlog.admits(
+    void heartbeat_is_never_rejected() {
+        assertThat(backlog.admit(
                         entry(13, 50).toBuilder().clearEntries().clearData().buildPartial()))
                 .isTrue();
     }
 
     @Test
-    void after_a_refusal_only_commit_notifications_for_refused_entries_are_refused() {
-        assertThat(backlog.admits(entry(13, 50))).isFalse();
+    void only_commit_notifications_that_cover_rejected_entries_are_rejected() {
+        assertThat(backlog.admit(entry(13, 50))).isFalse();
         AppendEntriesRequest.Builder empty = AppendEntriesRequest.newBuilder();
-        assertThat(backlog.admits(empty.setPrevLogIndex(13).buildPartial())).isFalse();
-        assertThat(backlog.admits(empty.setPrevLogIndex(12).buildPartial())).isTrue();
+        assertThat(backlog.admit(empty.setPrevLogIndex(13).buildPartial())).isFalse();
+        assertThat(backlog.admit(empty.setPrevLogIndex(12).buildPartial())).isTrue();
     }
 
     @Test
-    void the_entry_by_which_a_new_leader_commits_what_waits_is_taken() {
-        assertThat(backlog.admits(entry(13, 10))).isTrue();
+    void new_leaders_first_entry_is_accepted_when_the_backlog_is_uncommitted() {
+        assertThat(backlog.admit(entry(13, 10))).isTrue();
     }
 
     @Test
-    void entries_in_place_of_what_waits_are_taken_and_count_instead() {
-        assertThat(backlog.admits(entry(11, 50))).isTrue();
+    void overwriting_entries_are_accepted_and_replace_the_backlog() {
+        assertThat(backlog.admit(entry(11, 50))).isTrue();
         backlog.add(entry(11, 50));
-        assertThat(backlog.admits(entry(12, 50))).isTrue();
+        assertThat(backlog.admit(entry(12, 50))).isTrue();
     }
 }

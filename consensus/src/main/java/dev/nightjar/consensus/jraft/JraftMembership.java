@@ -32,8 +32,8 @@ import org.slf4j.LoggerFactory;
  * <p>A learner is promoted by taking it out and adding it as a voter: the engine would otherwise go on replicating to
  * it as to a learner and never count its answers.
  */
-final class MembershipChanges implements Membership {
-    private static final Logger LOG = LoggerFactory.getLogger(MembershipChanges.class);
+final class JraftMembership implements Membership {
+    private static final Logger LOG = LoggerFactory.getLogger(JraftMembership.class);
 
     private static final long NUDGE_MILLIS = 50;
 
@@ -44,7 +44,7 @@ final class MembershipChanges implements Membership {
     private final IntSupplier lackWhenVoting;
     private final BooleanSupplier stopped;
 
-    MembershipChanges(
+    JraftMembership(
             QuickNode node,
             MembersView members,
             TaskRunner executor,

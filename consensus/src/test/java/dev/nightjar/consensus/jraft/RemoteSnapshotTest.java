@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-final class OfferedSnapshotTest {
+final class RemoteSnapshotTest {
     private static final int LARGE = RequestReceiver.MAX_CHUNK_BYTES + 1;
 
     @TempDir
@@ -40,17 +40,17 @@ final class OfferedSnapshotTest {
         return Files.write(directory.resolve(name), new byte[bytes]);
     }
 
-    private static UUID idOf(String address, String name, Path file) throws IOException {
+    private static UUID idOf(String uri, String name, Path file) throws IOException {
         LocalSnapshotMetaTable table = new LocalSnapshotMetaTable(new RaftOptions());
         table.addFile(name, SnapshotFiles.describe(file, SnapshotMeta.getDefaultInstance()));
-        return new OfferedSnapshot(Transport.none(), address, System::nanoTime)
+        return new RemoteSnapshot(Transport.none(), uri, System::nanoTime)
                 .files(table)
                 .getFirst()
                 .id();
     }
 
     @Test
-    void a_file_is_known_again_only_if_the_same_leader_offers_a_link_to_it() throws IOException {
+    void file_id_is_stable_only_for_hard_links_on_the_same_leader() throws IOException {
         Path file = file("first", LARGE);
         assertThat(idOf("remote://m1:1/7", "a", file))
                 .isEqualTo(idOf("remote://m1:1/8", "a", Files.createLink(directory.resolve("link"), file)))
@@ -66,7 +66,8 @@ final class OfferedSnapshotTest {
         public void start(Receiver receiver) {}
 
         @Override
-        public CompletableFuture<ByteBuffer> send(MemberId target, Lane lane, ByteBuffer request, Duration timeout) {
+        public CompletableFuture<ByteBuffer> send(
+                MemberId target, Channel channel, ByteBuffer request, Duration timeout) {
             try {
                 long chunk =
                         ((GetFileRequest) PeerMessages.decode(request)).getOffset() / RequestReceiver.MAX_CHUNK_BYTES;
@@ -93,10 +94,10 @@ final class OfferedSnapshotTest {
         Path file = file("large", chunks * RequestReceiver.MAX_CHUNK_BYTES);
         table.addFile("a", SnapshotFiles.describe(file, SnapshotMeta.getDefaultInstance()));
         DistantLeader leader = new DistantLeader();
-        OfferedSnapshot offered = new OfferedSnapshot(leader, "remote://m1:1/7", System::nanoTime);
-        assertThat(offered.files(table)).hasSize(1);
+        RemoteSnapshot snapshot = new RemoteSnapshot(leader, "remote://m1:1/7", System::nanoTime);
+        assertThat(snapshot.files(table)).hasSize(1);
         for (int i = 0; i < chunks; i++) {
-            assertThat(offered.read("a", (long) i * RequestReceiver.MAX_CHUNK_BYTES)
+            assertThat(snapshot.read("a", (long) i * RequestReceiver.MAX_CHUNK_BYTES)
                             .get())
                     .isEqualTo((byte) i);
             assertThat(leader.requestedChunks).hasSize(Math.min(chunks, i + 8));
@@ -105,22 +106,22 @@ final class OfferedSnapshotTest {
     }
 
     @Test
-    void a_small_file_comes_anew_with_each_offer() throws IOException {
+    void small_file_gets_a_new_id_in_each_snapshot() throws IOException {
         Path file = file("small", 10);
         assertThat(idOf("remote://m1:1/7", "a", file)).isNotEqualTo(idOf("remote://m1:1/8", "a", file));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"../vote", "a/../../vote", "/vote"})
-    void no_name_leads_out_of_the_snapshot(String name) {
+    void path_traversal_is_rejected(String name) {
         assertThatThrownBy(() -> idOf("remote://m1:1/7", name, file("any", 1)))
-                .hasMessageContaining("not a file of a snapshot");
+                .hasMessageContaining("invalid snapshot file");
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "remote://host:1/7", "remote://m1:1/9999999999999999999"})
-    void an_address_that_the_engine_would_not_make_is_refused(String address) {
-        assertThatThrownBy(() -> new OfferedSnapshot(Transport.none(), address, System::nanoTime))
+    void malformed_uri_is_rejected(String uri) {
+        assertThatThrownBy(() -> new RemoteSnapshot(Transport.none(), uri, System::nanoTime))
                 .isInstanceOf(IllegalArgumentException.class);
     }
 }

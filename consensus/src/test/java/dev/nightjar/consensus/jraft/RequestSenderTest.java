@@ -31,27 +31,27 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-final class PeerRpcClientTest {
+final class RequestSenderTest {
     private static final MemberId FOLLOWER = new MemberId(2);
 
     @TempDir
     Path directory;
 
-    /** What has not been answered yet, in order. */
-    private final Queue<CompletableFuture<ByteBuffer>> unanswered = new ArrayDeque<>();
+    /** The pending responses, oldest first. */
+    private final Queue<CompletableFuture<ByteBuffer>> pendingResponses = new ArrayDeque<>();
 
-    /** Tasks that wait for a thread of the engine's. */
-    private final Queue<Runnable> waiting = new ArrayDeque<>();
+    /** Tasks submitted to the executor that have not run yet. */
+    private final Queue<Runnable> queuedTasks = new ArrayDeque<>();
 
-    private final List<String> told = new ArrayList<>();
-    private final SerialExecutor executor = new SerialExecutor(waiting::add, 10);
-    private final PeerRpcClient client = new PeerRpcClient();
+    private final List<String> results = new ArrayList<>();
+    private final SerialExecutor executor = new SerialExecutor(queuedTasks::add, 10);
+    private final RequestSender client = new RequestSender();
 
     @BeforeEach
     void init() {
         ConsensusConfig config = ConsensusConfig.of(
                 new MemberId(1), List.of(), directory.resolve("wal"), directory.resolve("snap"), System::nanoTime);
-        assertThat(client.init(new MemberOptions(config, new Network(), new CommitNews((_, _) -> {}, () -> {}))))
+        assertThat(client.init(new MemberOptions(config, new Network(), new CommitNotifier((_, _) -> {}, () -> {}))))
                 .isTrue();
     }
 
@@ -59,8 +59,8 @@ final class PeerRpcClientTest {
         client.invokeAsync(PeerIds.peerOf(FOLLOWER).getEndpoint(), request, null, new Callback(), 1000);
     }
 
-    private void answer(boolean success) {
-        unanswered
+    private void respond(boolean success) {
+        pendingResponses
                 .remove()
                 .complete(PeerMessages.encode(AppendEntriesResponse.newBuilder()
                         .setTerm(1)
@@ -69,28 +69,28 @@ final class PeerRpcClientTest {
     }
 
     @Test
-    void the_engine_takes_the_answer_of_a_follower_that_keeps_up_at_once() {
+    void response_of_an_up_to_date_follower_is_handled_inline() {
         send(append());
-        answer(true);
-        assertThat(told).containsExactly("true");
+        respond(true);
+        assertThat(results).containsExactly("true");
     }
 
     @Test
-    void what_may_take_long_is_done_on_another_thread() {
+    void rejection_or_response_of_a_lagging_follower_is_handled_on_the_executor() {
         send(append());
         send(append());
-        answer(true);
-        assertThat(told).as("one that is behind").isEmpty();
-        waiting.remove().run();
-        assertThat(told).containsExactly("true");
-        answer(false);
-        assertThat(told).as("a refusal").hasSize(1);
-        waiting.remove().run();
-        assertThat(told).containsExactly("true", "false");
+        respond(true);
+        assertThat(results).as("a lagging follower").isEmpty();
+        queuedTasks.remove().run();
+        assertThat(results).containsExactly("true");
+        respond(false);
+        assertThat(results).as("a rejection").hasSize(1);
+        queuedTasks.remove().run();
+        assertThat(results).containsExactly("true", "false");
     }
 
     @Test
-    void a_refusal_does_not_end_a_snapshot_that_has_begun_since() {
+    void stale_rejection_does_not_abort_a_snapshot_transfer() {
         send(append());
         send(InstallSnapshotRequest.newBuilder()
                 .setGroupId("group")
@@ -100,9 +100,9 @@ final class PeerRpcClientTest {
                 .setMeta(SnapshotMeta.newBuilder().setLastIncludedIndex(5).setLastIncludedTerm(1))
                 .setUri("uri")
                 .build());
-        answer(false);
-        waiting.remove().run();
-        assertThat(told).containsExactly("a snapshot is under way");
+        respond(false);
+        queuedTasks.remove().run();
+        assertThat(results).containsExactly("a snapshot transfer is in progress");
     }
 
     private static AppendEntriesRequest append() {
@@ -121,7 +121,7 @@ final class PeerRpcClientTest {
     private final class Callback implements InvokeCallback {
         @Override
         public void complete(Object result, Throwable error) {
-            told.add(
+            results.add(
                     result instanceof AppendEntriesResponse response
                             ? String.valueOf(response.getSuccess())
                             : error.getMessage());
@@ -138,10 +138,11 @@ final class PeerRpcClientTest {
         public void start(Receiver receiver) {}
 
         @Override
-        public CompletableFuture<ByteBuffer> send(MemberId target, Lane lane, ByteBuffer request, Duration timeout) {
-            CompletableFuture<ByteBuffer> answer = new CompletableFuture<>();
-            unanswered.add(answer);
-            return answer;
+        public CompletableFuture<ByteBuffer> send(
+                MemberId target, Channel channel, ByteBuffer request, Duration timeout) {
+            CompletableFuture<ByteBuffer> respond = new CompletableFuture<>();
+            pendingResponses.add(respond);
+            return respond;
         }
 
         @Override

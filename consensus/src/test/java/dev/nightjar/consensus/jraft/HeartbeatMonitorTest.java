@@ -12,12 +12,12 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-final class HeartbeatsTest {
+final class HeartbeatMonitorTest {
     private static final MemberId ONE = new MemberId(1);
 
     private final List<Long> late = new ArrayList<>();
     private long now;
-    private final Heartbeats heartbeats = new Heartbeats(100, () -> now, new LogObserver() {
+    private final HeartbeatMonitor heartbeats = new HeartbeatMonitor(100, () -> now, new LogObserver() {
         @Override
         public void written(long bytes, long nanos) {}
 
@@ -45,7 +45,7 @@ final class HeartbeatsTest {
     }
 
     @Test
-    void a_follower_that_answers_late_or_had_another_leader_is_no_reason() {
+    void slow_response_or_term_change_does_not_count_as_late() {
         sendAt(0, 1);
         now = 900;
         heartbeats.answered(ONE);

@@ -22,13 +22,13 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class FairVoterTest {
+class JraftNodeTest {
     private static final MemberId SELF = new MemberId(1);
     private static final MemberId SILENT = new MemberId(2);
     private static final MemberId NEW = new MemberId(3);
 
-    /** Nobody else can be reached, so there is no leader. */
-    private static final class DoorOnly implements Transport {
+    /** Exposes the receiver and fails all sends, so that no leader is elected. */
+    private static final class InboundOnlyTransport implements Transport {
         private final CompletableFuture<Receiver> receiver = new CompletableFuture<>();
 
         @Override
@@ -37,16 +37,17 @@ class FairVoterTest {
         }
 
         @Override
-        public CompletableFuture<ByteBuffer> send(MemberId target, Lane lane, ByteBuffer request, Duration timeout) {
-            return Transport.none().send(target, lane, request, timeout);
+        public CompletableFuture<ByteBuffer> send(
+                MemberId target, Channel channel, ByteBuffer request, Duration timeout) {
+            return Transport.none().send(target, channel, request, timeout);
         }
 
         @Override
         public void close() {}
     }
 
-    private static boolean isGranted(DoorOnly door, MemberId candidate) throws Exception {
-        RequestVoteRequest question = RequestVoteRequest.newBuilder()
+    private static boolean isGranted(InboundOnlyTransport transport, MemberId candidate) throws Exception {
+        RequestVoteRequest request = RequestVoteRequest.newBuilder()
                 .setGroupId("g")
                 .setServerId(PeerIds.peerOf(candidate).toString())
                 .setPeerId(PeerIds.peerOf(SELF).toString())
@@ -55,30 +56,31 @@ class FairVoterTest {
                 .setLastLogTerm(100)
                 .setPreVote(true)
                 .build();
-        ByteBuffer answer = door.receiver
+        ByteBuffer response = transport
+                .receiver
                 .join()
-                .receive(candidate, Transport.Lane.CONTROL, PeerMessages.encode(question))
+                .receive(candidate, Transport.Channel.CONTROL, PeerMessages.encode(request))
                 .get(60, TimeUnit.SECONDS);
-        return ((RequestVoteResponse) PeerMessages.decode(answer)).getGranted();
+        return ((RequestVoteResponse) PeerMessages.decode(response)).getGranted();
     }
 
     @Test
-    void without_a_leader_a_voter_that_is_not_known_yet_may_be_elected(@TempDir Path directory) throws Exception {
-        assertElects(directory, List.of(SELF, SILENT));
+    void prevote_is_granted_to_a_candidate_outside_the_configuration(@TempDir Path directory) throws Exception {
+        assertGrantsPreVotes(directory, List.of(SELF, SILENT));
     }
 
     @Test
-    void a_new_member_that_knows_nobody_yet_helps_to_elect_a_leader(@TempDir Path directory) throws Exception {
-        assertElects(directory, List.of());
+    void member_without_a_configuration_grants_prevotes(@TempDir Path directory) throws Exception {
+        assertGrantsPreVotes(directory, List.of());
     }
 
-    private static void assertElects(Path directory, List<MemberId> voters) throws Exception {
+    private static void assertGrantsPreVotes(Path directory, List<MemberId> voters) throws Exception {
         ConsensusConfig config =
                 ConsensusConfig.of(SELF, voters, directory.resolve("wal"), directory.resolve("snap"), System::nanoTime);
-        DoorOnly door = new DoorOnly();
-        try (Consensus _ = JraftConsensus.start(config, new RecordingStateMachine(), door)) {
-            assertThat(isGranted(door, SILENT)).isTrue();
-            assertThat(isGranted(door, NEW)).isTrue();
+        InboundOnlyTransport transport = new InboundOnlyTransport();
+        try (Consensus _ = JraftConsensus.start(config, new RecordingStateMachine(), transport)) {
+            assertThat(isGranted(transport, SILENT)).isTrue();
+            assertThat(isGranted(transport, NEW)).isTrue();
         }
     }
 }

@@ -23,14 +23,14 @@ import java.util.concurrent.Executor;
  * without a leader for ever:
  *
  * <ul>
- *   <li>Whoever is asked whether an election would do, never says yes to a candidate that it does not know as a voter. But
- *       the candidate may be new to some only, or the one who is asked may be new itself and know nobody. The question
- *       changes nothing, and the vote itself goes by term and log alone.
+ *   <li>Whoever is asked whether an election would do, never says yes to a candidate that it does not know as a voter.
+ *       But the candidate may be new to some only, or the one who is asked may be new itself and know nobody. The
+ *       question changes nothing, and the vote itself goes by term and log alone.
  *   <li>A leader that loses the majority while it takes in a second voter believes for ever that it is still led.
  *   <li>A member that starts as a learner has no election timer, also after its promotion.
  * </ul>
  */
-final class FairVoter extends QuickNode {
+final class JraftNode extends QuickNode {
     private static final VarHandle CONFIGURATION;
     private static final VarHandle ELECTION_TIMER;
 
@@ -45,7 +45,7 @@ final class FairVoter extends QuickNode {
     }
 
     /** See {@link QuickNode}. */
-    FairVoter(String group, PeerId self, Executor executor) {
+    JraftNode(String group, PeerId self, Executor executor) {
         super(group, self, executor);
     }
 
@@ -95,8 +95,8 @@ final class FairVoter extends QuickNode {
     }
 
     /**
-     * To be called when this member leads no more. Does what a vote for a candidate with an empty log would do: nothing if
-     * there has been another election, and else it makes the engine look for a leader again.
+     * To be called when this member leads no more. Does what a vote for a candidate with an empty log would do: nothing
+     * if there has been another election, and else it makes the engine look for a leader again.
      *
      * @param term in which it led
      */

@@ -18,29 +18,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Routes the tasks and threads that JRaft requests through static methods to the member that they belong to, so that
- * they end with it. The member is identified by its group id or, where JRaft passes none, by the calling scope. Public
- * only for the replaced JRaft classes. Thread-safe.
+ * Runs the tasks and threads that JRaft requests through static methods on the member they belong to. JRaft's own
+ * static pools would outlive an embedded server. The member is identified by its group ID or, where JRaft passes none,
+ * by a scoped value. Public only for the replaced JRaft classes. Thread-safe.
  */
-public final class EngineTasks {
-    private static final Logger LOG = LoggerFactory.getLogger(EngineTasks.class);
+public final class JraftTasks {
+    private static final Logger LOG = LoggerFactory.getLogger(JraftTasks.class);
 
-    /** What is left to do by a thread that is inside {@link #runWithTasks}. */
-    private static final ThreadLocal<@Nullable ArrayDeque<Runnable>> LEFT = new ThreadLocal<>();
+    /** The tasks that the current thread has deferred inside {@link #runInline}. */
+    private static final ThreadLocal<@Nullable ArrayDeque<Runnable>> DEFERRED = new ThreadLocal<>();
 
     private static final Map<String, Executor> GROUPS = new ConcurrentHashMap<>();
 
     /** Bound while a node is initialized and while its timers fire. */
     static final ScopedValue<Owner> OWNER = ScopedValue.newInstance();
 
-    /** For the rare task that has no known member. */
+    /** The fallback for the rare task whose member is unknown. */
     private static final Executor NEW_THREAD =
             task -> Thread.ofPlatform().daemon().name("nightjar-raft-callback").start(task);
 
     /** The threads of one member. */
     record Owner(ThreadTracker threads, TaskRunner tasks) {}
 
-    private EngineTasks() {}
+    private JraftTasks() {}
 
     static void register(String group, Executor executor) {
         GROUPS.put(group, executor);
@@ -50,33 +50,39 @@ public final class EngineTasks {
         GROUPS.remove(group);
     }
 
-    /** Returns a factory of threads for the member that is being initialized, if there is one. */
+    /** Returns a thread factory for the member that is being initialized, if any. */
     public static ThreadFactory threadFactory(String prefix) {
         return (OWNER.isBound() ? OWNER.get().threads() : new ThreadTracker()).factory(prefix);
     }
 
-    /** Runs a short step of the engine, and after it, on the same thread, the tasks that it has left. */
-    static void runWithTasks(Runnable step) {
-        if (LEFT.get() != null) {
-            step.run(); // inside another step, which does the rest
+    /**
+     * Runs a short call into JRaft, followed on the same thread by the tasks that it submits. This avoids thread
+     * hand-offs.
+     */
+    static void runInline(Runnable call) {
+        if (DEFERRED.get() != null) {
+            call.run(); // nested; the outermost call drains the queue
             return;
         }
-        ArrayDeque<Runnable> left = new ArrayDeque<>();
-        LEFT.set(left);
+        ArrayDeque<Runnable> deferred = new ArrayDeque<>();
+        DEFERRED.set(deferred);
         try {
-            step.run();
+            call.run();
         } finally {
-            for (Runnable task = left.poll(); task != null; task = left.poll()) {
-                task.run(); // a future, which does not throw
+            for (Runnable task = deferred.poll(); task != null; task = deferred.poll()) {
+                task.run(); // a FutureTask, which does not throw
             }
-            LEFT.remove();
+            DEFERRED.remove();
         }
     }
 
-    /** Runs a task outside of JRaft's locks: after the current {@link #runWithTasks step}, or on another thread. */
+    /**
+     * Runs a task outside of JRaft's locks: after the current {@linkplain #runInline inline call}, or on another
+     * thread.
+     */
     public static Future<?> submit(String group, Runnable task) {
-        ArrayDeque<Runnable> left = LEFT.get();
-        return left == null ? fork(group, task) : submit(left::add, task);
+        ArrayDeque<Runnable> deferred = DEFERRED.get();
+        return deferred == null ? fork(group, task) : submit(deferred::add, task);
     }
 
     /** Runs a task on another thread. */
@@ -84,7 +90,7 @@ public final class EngineTasks {
         return submit(GROUPS.getOrDefault(group, NEW_THREAD), task);
     }
 
-    /** The same for a task without a group id. */
+    /** Runs a task on another thread of the member in scope. */
     public static Future<?> fork(Runnable task) {
         return submit(OWNER.isBound() ? OWNER.get().tasks() : NEW_THREAD, task);
     }

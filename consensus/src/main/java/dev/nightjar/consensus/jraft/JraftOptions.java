@@ -19,7 +19,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 
 /** The engine's settings, with a reason for each that is not its default. */
-final class EngineSettings {
+final class JraftOptions {
     /**
      * More than the proposals that may be in flight, urgent ones included, so that no queue of the engine is ever full.
      */
@@ -34,7 +34,7 @@ final class EngineSettings {
      */
     private static final int MESSAGE_BYTES = 256 << 10;
 
-    /** More than a leader may leave uncommitted; see {@link Backlog} for why, and for the limit of all others. */
+    /** More than a leader may leave uncommitted; see {@link ApplyBacklog} for why, and for the limit of all others. */
     private static final long ENTRIES_IN_MEMORY_BYTES = 512L << 20;
 
     /**
@@ -44,9 +44,9 @@ final class EngineSettings {
     private static final int SNAPSHOT_MILLIS =
             Math.toIntExact(Duration.ofHours(1).toMillis());
 
-    private EngineSettings() {}
+    private JraftOptions() {}
 
-    static MemberOptions of(ConsensusConfig config, Transport transport, CommitNews commitNews, Executor executor) {
+    static MemberOptions of(ConsensusConfig config, Transport transport, CommitNotifier commitNews, Executor executor) {
         int electionMillis = Math.toIntExact(config.timing().election().toMillis());
         MemberOptions options = new MemberOptions(config, transport, commitNews);
         options.setElectionTimeoutMs(electionMillis);
@@ -65,7 +65,7 @@ final class EngineSettings {
         options.setRpcProcessorThreadPoolSize(6); // callbacks of votes and snapshots
         options.setRpcDefaultTimeout(2 * electionMillis); // a lost append is noticed after this
         options.setRpcInstallSnapshotTimeout(SNAPSHOT_MILLIS);
-        options.setAppendEntriesExecutors(new ReplicatorExecutors(executor, RequestReceiver.LOG_REQUESTS_PER_MEMBER));
+        options.setAppendEntriesExecutors(new ReplicatorExecutors(executor, RequestReceiver.MAX_LOG_REQUESTS));
         tune(options.getRaftOptions(), config, electionMillis);
         return options;
     }
