@@ -15,7 +15,12 @@ import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.Membership;
+import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.Transport.Channel;
+import dev.nightjar.consensus.jraft.JraftStateMachine.Role;
+import dev.nightjar.consensus.jraft.rpc.PeerIds;
+import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import dev.nightjar.consensus.log.LogRecord;
 import dev.nightjar.consensus.log.SegmentedLog;
 import java.io.IOException;
@@ -49,32 +54,35 @@ final class EarlyElection {
 
     private final NodeImpl node;
     private final JraftStateMachine stateMachine;
-    private final MembersView membership;
-    private final RequestReceiver receiver;
+    private final Membership membership;
+    private final Transport.Receiver receiver;
+    private final SegmentedLog log;
     private final TaskRunner executor;
     private final int timeoutMillis;
     private final int heartbeatMillis;
-    private volatile @Nullable SegmentedLog log;
+    private volatile boolean running;
 
     EarlyElection(
             NodeImpl node,
             JraftStateMachine stateMachine,
-            MembersView membership,
-            RequestReceiver receiver,
+            Membership membership,
+            Transport.Receiver receiver,
+            SegmentedLog log,
             TaskRunner executor,
             ConsensusConfig.Timing timing) {
         this.node = node;
         this.stateMachine = stateMachine;
         this.membership = membership;
         this.receiver = receiver;
+        this.log = log;
         this.executor = executor;
         this.timeoutMillis = Math.toIntExact(timing.election().toMillis());
         this.heartbeatMillis = Math.toIntExact(timing.heartbeat().toMillis());
     }
 
     /** Called once JRaft is running. Campaigns if there is no leader yet. */
-    void start(SegmentedLog newLog) {
-        log = newLog;
+    void start() {
+        running = true;
         Role role = stateMachine.role();
         if (role.leader() == null) {
             campaign(role, membership.members().voters());
@@ -83,7 +91,7 @@ final class EarlyElection {
 
     /** Stops campaigning. */
     void close() {
-        log = null;
+        running = false;
     }
 
     /** Campaigns if the exited member was the leader. */
@@ -94,7 +102,7 @@ final class EarlyElection {
             // JRaft rejects PreVotes for one election timeout after the leader's last message. Shortening the timeout
             // lets this member grant them sooner. JRaft also uses it as the timeout of vote requests.
             node.getOptions().setElectionTimeoutMs(heartbeatMillis);
-            later(timeoutMillis, this::restoreTimeout);
+            executor.executeAfter(timeoutMillis, this::restoreTimeout);
             campaign(
                     role,
                     membership.members().voters().stream()
@@ -111,16 +119,14 @@ final class EarlyElection {
         node.getOptions().setElectionTimeoutMs(timeoutMillis);
     }
 
-    private void later(int millis, Runnable task) {
-        executor.executeAfter(millis, task);
-    }
-
     /** @param candidates the voters, excluding an exited leader */
     private void campaign(Role initialRole, List<MemberId> candidates) {
         List<PeerId> ordered = candidates.stream().sorted().map(PeerIds::peerOf).toList();
         int position = ordered.indexOf(node.getServerId());
         if (position >= 0 && ordered.size() > 1) {
-            later(position * STAGGER_MILLIS, () -> requestPreVotes(initialRole, ordered, timeoutMillis / RETRY_MILLIS));
+            executor.executeAfter(
+                    position * STAGGER_MILLIS,
+                    () -> requestPreVotes(initialRole, ordered, timeoutMillis / RETRY_MILLIS));
         }
     }
 
@@ -131,7 +137,7 @@ final class EarlyElection {
         }
         try {
             requestPreVotes(initialRole.term(), last, candidates);
-            later(RETRY_MILLIS, () -> requestPreVotes(initialRole, candidates, attemptsLeft - 1));
+            executor.executeAfter(RETRY_MILLIS, () -> requestPreVotes(initialRole, candidates, attemptsLeft - 1));
         } catch (RejectedExecutionException e) {
             LOG.debug("JRaft has shut down", e);
         }
@@ -160,13 +166,12 @@ final class EarlyElection {
      * Returns the ID of the last log entry, or null if it is unavailable, which leaves the election to JRaft's timer.
      */
     private @Nullable LogId lastEntry() {
-        SegmentedLog current = log;
-        if (current == null) {
+        if (!running) {
             return null;
         }
         try {
-            LogRecord last = current.read(current.lastIndex());
-            return last == null ? stateMachine.snapshot() : new LogId(last.index(), last.term());
+            LogRecord last = log.read(log.lastIndex());
+            return last == null ? stateMachine.lastSnapshot() : new LogId(last.index(), last.term());
         } catch (IOException e) {
             LOG.warn("failed to read the last log entry; skipping the early election", e);
             return null;

@@ -4,10 +4,11 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import com.alipay.sofa.jraft.Closure;
+import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.core.State;
 import com.alipay.sofa.jraft.entity.EnumOutter.ErrorType;
-import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
@@ -18,126 +19,109 @@ import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.Activity;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
+import dev.nightjar.consensus.ConsensusConfig.Limits;
 import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.ConsensusStatus;
+import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Membership;
 import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.Transport;
+import dev.nightjar.consensus.jraft.JraftStateMachine.Role;
+import dev.nightjar.consensus.jraft.LogLoader.LoadedLog;
+import dev.nightjar.consensus.jraft.rpc.PeerIds;
+import dev.nightjar.consensus.jraft.rpc.RequestReceiver;
+import dev.nightjar.consensus.jraft.rpc.RequestSender;
+import dev.nightjar.consensus.jraft.storage.LogStorageAdapter;
+import dev.nightjar.consensus.jraft.storage.LogStorageAdapter.DurableIndex;
+import dev.nightjar.consensus.jraft.storage.SnapshotDirectory;
+import dev.nightjar.consensus.jraft.storage.SnapshotFiles;
+import dev.nightjar.consensus.jraft.storage.VoteStorage;
 import dev.nightjar.consensus.log.SegmentedLog;
-import dev.nightjar.consensus.log.StateFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A member of a replicated log. Any thread; callbacks come on the engine's apply thread. */
+/** Implements {@link Consensus} with a JRaft node, and owns the member's log, threads and transport. Thread-safe. */
 public final class JraftConsensus implements Consensus {
     private static final Logger LOG = LoggerFactory.getLogger(JraftConsensus.class);
 
-    /** Each member of the process gets its own group id, by which {@link JraftTasks} finds its threads. */
-    private static final AtomicLong GROUPS = new AtomicLong();
+    /** Each member in the process gets its own group ID, by which {@link JraftTasks} finds its threads. */
+    private static final AtomicLong LAST_GROUP_ID = new AtomicLong();
 
-    /** How long {@link #close} waits for the last proposals to be told that they failed. */
-    private static final Duration CLOSE_LIMIT = Duration.ofSeconds(10);
+    /** How long {@link #close} waits for pending proposals to be failed. */
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
+
+    private static final int MAX_SNAPSHOT_WAIT_MILLIS = 100;
 
     private final ConsensusConfig config;
     private final Transport transport;
-    private final DurableIndex ownLog = new DurableIndex();
-    private final JraftStateMachine driver;
+    private final SegmentedLog log;
+    private final ThreadTracker threads;
+
+    /** Runs short tasks that may block on JRaft's locks. Never rejects a task. */
+    private final TaskRunner executor;
+
+    private final JraftStateMachine stateMachine;
+    private final JraftNode node;
+    private final JraftOptions options;
+    private final RequestSender sender;
     private final RequestReceiver receiver;
     private final ProposalWindow window;
     private final ProposalWindow urgentWindow;
-    private final JraftNode node;
-    private final MembersView members;
-    private final ReadBarriers barriers;
+    private final JraftMembership membership;
+    private final ReadBarriers readBarriers;
     private final LeadershipTransfer transfer;
-    private final SnapshotRequests snapshots;
     private final EarlyElection earlyElection;
-    private final Membership membership;
     private final Eligibility eligibility;
+    private final List<Activity> activities;
 
-    /** Short tasks that may wait for the engine's locks; never rejects one. */
-    private final TaskRunner executor;
+    /** Read-locked while a proposal is passed to JRaft, so that none is passed once {@link #close} has started. */
+    private final ReadWriteLock closeLock = new ReentrantReadWriteLock();
 
-    private final ThreadTracker threads;
-
-    /** Read-held while a proposal enters the engine, so that none enters after {@link #close} has begun. */
-    private final ReentrantReadWriteLock gate = new ReentrantReadWriteLock();
-
-    private volatile boolean stopped;
-    private volatile List<Activity> activities = List.of();
-
-    /** Set by the thread that starts. */
-    private @Nullable SegmentedLog log;
-
+    private volatile boolean closed;
     private boolean initialized;
 
-    /** Engine's callbacks only. */
-    private boolean led;
-
-    private JraftConsensus(
-            ConsensusConfig config, StateMachine stateMachine, Transport transport, ThreadTracker threads) {
-        this.threads = threads;
-        this.executor = new TaskRunner(threads, "nightjar-raft");
-        this.config = config;
-        this.transport = transport;
-        this.driver = new JraftStateMachine(stateMachine, config.self(), ownLog, this::appliedStatus);
-        this.eligibility = new Eligibility(
-                System::nanoTime, Duration.ofMillis(config.timing().election().toMillis() / 2));
-        this.receiver = new RequestReceiver(
-                executor,
-                config.environment().logObserver(),
-                new CopyPace(driver::committedIndex),
-                new ApplyBacklog(config.limits().backlogBytes(), this::engineAppliedIndex));
-        this.window = new ProposalWindow(
-                config.limits().proposalsInFlight(), config.limits().proposalBytesInFlight());
-        this.urgentWindow = new ProposalWindow(
-                ConsensusConfig.Limits.MAX_URGENT_PROPOSALS_IN_FLIGHT,
-                config.limits().proposalBytesInFlight());
-        PeerId self = PeerIds.peerOf(config.self());
-        this.node = new JraftNode("nightjar-" + GROUPS.incrementAndGet(), self, executor);
-        this.members = new MembersView(node, self, executor);
-        Duration limit = config.timing().election().plus(config.timing().election());
-        this.barriers = new ReadBarriers(node, driver, members, executor, this::isStopped, limit);
-        this.transfer = new LeadershipTransfer(node, executor, limit);
-        this.snapshots = new SnapshotRequests(node, driver, executor, this::isStopped);
-        this.earlyElection = new EarlyElection(node, driver, members, receiver, executor, config.timing());
-        this.membership = new JraftMembership(
-                node, members, executor, () -> driver.role().leader(), this::lackWhenVoting, this::isStopped);
-    }
-
-    /** Loads JRaft's message classes and its node. */
+    /** Loads JRaft's classes. This is slow, so it can run on another thread ahead of {@link #start}. */
     public static void preload() {
         var _ = RpcRequests.getDescriptor();
         var _ = NodeImpl.TIMER_FACTORY;
     }
 
-    /** Loads the log and starts a member. */
+    /** Loads the log and starts a member; see {@link #start(LogLoader, StateMachine, Transport)}. */
     public static Consensus start(ConsensusConfig config, StateMachine stateMachine, Transport transport)
             throws IOException {
         return start(LogLoader.start(config), stateMachine, transport);
     }
 
-    /** Starts a member; see {@link JraftConsensus#start}. */
-    public static Consensus start(LogLoader log, StateMachine stateMachine, Transport transport) throws IOException {
-        try (log) {
-            ConsensusConfig config = log.config();
-            FileSystem voteFiles = config.environment().fileSystem();
-            voteFiles.createDirectoriesDurably(config.snapshotDirectory());
-            return start(log, stateMachine, transport, voteFiles);
+    /**
+     * Starts a member and loads its latest snapshot into the state machine. Committed entries after the snapshot are
+     * applied asynchronously.
+     *
+     * @param loader closed by this method if the member cannot start
+     * @param transport started and closed by the member
+     * @throws LogCorruptException if a file has damage that a crash cannot explain
+     * @throws IOException if the member cannot start, in which case no threads are left running
+     */
+    public static Consensus start(LogLoader loader, StateMachine stateMachine, Transport transport) throws IOException {
+        try (loader) {
+            FileSystem files = loader.config().environment().fileSystem();
+            files.createDirectoriesDurably(loader.config().snapshotDirectory());
+            return start(loader, stateMachine, transport, files);
         }
     }
 
-    /** Starts a member on given file systems for log and vote. */
+    /** Starts a member with the log and the vote file on a test's file systems. */
     static Consensus start(
             ConsensusConfig config,
             StateMachine stateMachine,
@@ -145,17 +129,29 @@ public final class JraftConsensus implements Consensus {
             FileSystem logFiles,
             FileSystem voteFiles)
             throws IOException {
-        try (LogLoader log = LogLoader.start(config, logFiles)) {
-            return start(log, stateMachine, transport, voteFiles);
+        try (LogLoader loader = LogLoader.start(config, logFiles)) {
+            return start(loader, stateMachine, transport, voteFiles);
         }
     }
 
-    private static Consensus start(LogLoader log, StateMachine stateMachine, Transport transport, FileSystem voteFiles)
-            throws IOException {
-        JraftConsensus consensus = new JraftConsensus(log.config(), stateMachine, transport, log.threads());
+    private static Consensus start(
+            LogLoader loader, StateMachine stateMachine, Transport transport, FileSystem voteFiles) throws IOException {
+        ConsensusConfig config = loader.config();
+        VoteStorage vote = VoteStorage.open(voteFiles, config.snapshotDirectory(), config.fsync());
+        LoadedLog loaded = loader.finish();
+        vote.check(loaded.log());
+        SnapshotFiles.check(config.snapshotDirectory(), loaded.log().firstIndex());
+        StateMachine.Applied applied = stateMachine.lastApplied();
+        long snapshotIndex = SnapshotFiles.latestIndex(config.snapshotDirectory());
+        AppliedStateGuard.checkLog(applied, loaded.log(), snapshotIndex);
+        long appliedInLog = applied.index() > snapshotIndex ? applied.index() : 0;
+
+        var consensus =
+                new JraftConsensus(config, stateMachine, transport, vote, loaded, appliedInLog, loader.threads());
+        loader.transferOwnership();
         boolean started = false;
         try {
-            consensus.open(log, voteFiles, stateMachine);
+            consensus.startNode();
             started = true;
             return consensus;
         } finally {
@@ -165,93 +161,88 @@ public final class JraftConsensus implements Consensus {
         }
     }
 
-    private void open(LogLoader opening, FileSystem voteFiles, StateMachine stateMachine) throws IOException {
-        VoteStorage vote = VoteStorage.open(
-                new StateFile(voteFiles, config.snapshotDirectory().resolve("vote"), config.fsync()), driver::failing);
-        driver.resumeAt(vote.getTerm());
-        LogLoader.Opened found = opening.finish();
-        SegmentedLog opened = found.log();
-        log = opened;
-        ownLog.open(opened::lastIndex, opened::lastTerm);
-        vote.check(opened);
-        SnapshotFiles.check(config.snapshotDirectory(), opened.firstIndex());
-        StateMachine.Applied applied = stateMachine.lastApplied();
-        long snapshotIndex = SnapshotFiles.latestIndex(config.snapshotDirectory());
-        AppliedStateGuard.checkLog(applied, opened, snapshotIndex);
-        receiver.guardWith(new AppliedStateGuard(stateMachine::lastApplied, vote::getTerm, this::fail)::admit);
-        long patience = config.timing().election().toMillis();
-        CommitNotifier commitNews = new CommitNotifier(
-                (follower, news) -> {
-                    var _ = RequestSender.send(transport, follower, Transport.Channel.LOG, news, patience);
-                },
-                () -> {
-                    var _ = barriers.next(); // which is a round of heartbeats
-                });
-        MemberOptions options = JraftOptions.of(config, transport, commitNews, executor);
-        long minLastIndex = applied.index() > snapshotIndex ? applied.index() : 0;
-        LogStorageAdapter storage = new LogStorageAdapter(
-                opened, found.configurations(), driver::failing, members, ownLog::onAppend, minLastIndex);
-        options.setServiceFactory(new StorageFactory(storage, vote, stateMachine));
-        activities = List.of(storage.activity(), vote.activity(), driver.activity());
-        options.setSendFilter(eligibility::canSend);
-        receiver.setFilter(eligibility::canReceive);
-        options.setClosed(executor::isClosed);
-        options.setFsm(driver);
-        driver.connect(this::roleChanged, members::refreshSoon, commitNews::committed, this::stop);
-        transport.start(receiver);
-        if (!initialize(options)) {
-            Throwable cause = driver.failure();
-            throw new IOException(
-                    "the consensus engine did not start" + (cause == null ? "" : ": " + cause.getMessage()), cause);
-        }
-        members.read();
-        if (members.isLearner()) {
-            node.startElectionTimer();
-        }
-        receiver.open(new SnapshotMemory(node, driver::snapshot), this::takeHere, earlyElection::onPeerExit);
-        earlyElection.start(opened);
+    /** @param appliedInLog the last applied index if it is after the latest snapshot, otherwise 0 */
+    private JraftConsensus(
+            ConsensusConfig config,
+            StateMachine delegate,
+            Transport transport,
+            VoteStorage vote,
+            LoadedLog loaded,
+            long appliedInLog,
+            ThreadTracker threads) {
+        this.config = config;
+        this.transport = transport;
+        this.log = loaded.log();
+        this.threads = threads;
+        executor = new TaskRunner(threads, "nightjar-raft");
+        Limits limits = config.limits();
+        window = new ProposalWindow(limits.proposalsInFlight(), limits.proposalBytesInFlight());
+        urgentWindow = new ProposalWindow(Limits.MAX_URGENT_PROPOSALS_IN_FLIGHT, limits.proposalBytesInFlight());
+        Duration election = config.timing().election();
+        eligibility = new Eligibility(config.environment().nanoClock(), Duration.ofMillis(election.toMillis() / 2));
+
+        var durableIndex = new DurableIndex(log::lastIndex, log::lastTerm);
+        stateMachine = new JraftStateMachine(
+                delegate, config.self(), vote.getTerm(), durableIndex, new StateMachineListener());
+        node = new JraftNode(
+                "nightjar-" + LAST_GROUP_ID.incrementAndGet(),
+                PeerIds.peerOf(config.self()),
+                executor,
+                stateMachine::lastSnapshot);
+
+        var guard = new AppliedStateGuard(delegate::lastApplied, vote::getTerm, this::onConflict);
+        receiver = new RequestReceiver(
+                config,
+                executor,
+                this::nodeAppliedIndex,
+                stateMachine::committedIndex,
+                eligibility::canReceive,
+                guard::admit);
+        sender = new RequestSender(
+                config,
+                transport,
+                eligibility::canSend,
+                executor::isClosed,
+                JraftTasks::runInline,
+                this::sendHeartbeats);
+
+        Duration operationTimeout = election.plus(election);
+        membership = new JraftMembership(node, log, executor, this::leader, sender::lastLogIndex, this::isStopped);
+        readBarriers = new ReadBarriers(node, stateMachine, membership, executor, this::isStopped, operationTimeout);
+        transfer = new LeadershipTransfer(node, executor, operationTimeout);
+        earlyElection = new EarlyElection(node, stateMachine, membership, receiver, log, executor, config.timing());
+
+        vote.setFailureListener(stateMachine::recordFailure);
+        var logStorage = new LogStorageAdapter(
+                log, loaded.configurations(), stateMachine::recordFailure, membership, durableIndex, appliedInLog);
+        options = new JraftOptions(config, sender, executor);
+        var snapshots = new SnapshotDirectory(config, options.getRaftOptions(), transport, delegate);
+        options.setServiceFactory(new JraftOptions.StorageFactory(logStorage, vote, snapshots));
+        options.setFsm(stateMachine);
+        activities = List.of(logStorage.activity(), vote.activity(), stateMachine.activity());
     }
 
-    private boolean initialize(MemberOptions options) throws IOException {
+    private void startNode() throws IOException {
+        JraftTasks.register(node.getGroupId(), executor);
+        transport.start(receiver);
+        boolean running;
         try {
-            boolean running = ScopedValue.where(JraftTasks.OWNER, new JraftTasks.Owner(threads, executor))
+            running = ScopedValue.where(JraftTasks.OWNER, new JraftTasks.Owner(threads, executor))
                     .call(() -> node.init(options));
             initialized = true;
-            return running;
         } catch (RuntimeException e) {
-            throw new IOException("the consensus engine did not start", e);
+            throw new IOException("failed to start JRaft", e);
         }
-    }
-
-    private void roleChanged(Role role) {
-        if (led && !role.leading()) {
-            executor.execute(() -> node.ledUntil(role.term()));
+        if (!running) {
+            Throwable cause = stateMachine.failure();
+            throw new IOException("failed to start JRaft" + (cause == null ? "" : ": " + cause.getMessage()), cause);
         }
-        led = role.leading();
-        members.refresh();
-        transfer.onRoleChange(role);
-        earlyElection.restoreTimeout();
-        if (role.leader() != null) {
-            barriers.onLeaderChange();
+        membership.refresh();
+        if (membership.isLearner()) {
+            node.startElectionTimer();
         }
-    }
-
-    /**
-     * Of a new term the engine makes a note on the disk, so only a leader that is known already is heard here; one that
-     * is elected again without this member may cause such a note.
-     */
-    private boolean takeHere(MemberId from, Runnable request) {
-        return eligibility.isEligible() && from.equals(driver.role().leader()) && node.tryHere(request);
-    }
-
-    private void fail(Throwable cause) {
-        driver.failing(cause);
-        executor.execute(() -> stop(cause)); // the caller may be an event loop that holds JRaft's lock
-    }
-
-    private void stop(Throwable cause) {
-        node.onError(new RaftException(
-                ErrorType.ERROR_TYPE_STATE_MACHINE, RaftError.ESTATEMACHINE, "%s", String.valueOf(cause.getMessage())));
+        receiver.open(node, this::tryHandleInline, earlyElection::onPeerExit);
+        earlyElection.start();
     }
 
     @Override
@@ -261,52 +252,104 @@ public final class JraftConsensus implements Consensus {
             throw new IllegalArgumentException("command of " + size + " bytes; the limit is "
                     + config.limits().maxEntryBytes());
         }
-        ProposalFailure refusal = tryPropose(command.slice(), term, proposal);
-        if (refusal != null) {
-            executor.execute(() -> proposal.failed(refusal));
+        ProposalFailure failure = tryPropose(command.slice(), term, proposal);
+        if (failure != null) {
+            executor.execute(() -> proposal.failed(failure));
         }
     }
 
     private @Nullable ProposalFailure tryPropose(ByteBuffer command, long term, Proposal proposal) {
-        int size = command.remaining();
-        gate.readLock().lock();
+        closeLock.readLock().lock();
         try {
             if (isStopped()) {
                 return ProposalFailure.STOPPED;
             }
-            Role role = driver.role();
-            if (!role.leading() || role.term() != term || !eligibility.isEligible()) {
+            Role role = stateMachine.role();
+            if (!role.isLeader() || role.term() != term || !eligibility.isEligible()) {
                 return ProposalFailure.NOT_LEADER;
             }
-            ProposalWindow share = proposal.isUrgent() ? urgentWindow : window;
-            if (!share.tryAcquire(size)) {
+            Closure permit = (proposal.isUrgent() ? urgentWindow : window).tryAcquire(proposal, command.remaining());
+            if (permit == null) {
                 return ProposalFailure.OVERLOADED;
             }
-            node.propose(new Task(command, new ProposalClosure(proposal, size, share), term));
+            node.apply(new Task(command, permit, term));
             return null;
         } finally {
-            gate.readLock().unlock();
+            closeLock.readLock().unlock();
         }
     }
 
-    /** How many entries a new voter may lack when its vote begins to count: all writes wait until it has them. */
-    private int lackWhenVoting() {
-        SegmentedLog entries = log;
-        return entries == null ? 1 : RecentEntries.count(entries);
-    }
-
-    /** An engine that has stopped does not tell; it refuses all entries by itself. */
-    private long engineAppliedIndex() {
-        return node.getNodeState().isActive() ? node.getLastAppliedLogIndex() : 0;
-    }
-
-    private boolean isStopped() {
-        return stopped || driver.failure() != null;
+    @Override
+    public CompletableFuture<Long> readBarrier(Duration timeout) {
+        return isStopped() ? stoppedFuture() : executor.orTimeout(readBarriers.next(), timeout);
     }
 
     @Override
-    public CompletableFuture<Long> readBarrier(Duration limit) {
-        return isStopped() ? stoppedFuture() : executor.orTimeout(barriers.next(), limit);
+    public CompletableFuture<Void> transferLeadership(MemberId target) {
+        return isStopped() ? stoppedFuture() : transfer.transferTo(target);
+    }
+
+    @Override
+    public CompletableFuture<Long> snapshot() {
+        if (isStopped()) {
+            return stoppedFuture();
+        }
+        CompletableFuture<Long> result = new CompletableFuture<>();
+        long index = stateMachine.committedIndex();
+        executor.execute(() -> snapshotWhenApplied(index, MAX_SNAPSHOT_WAIT_MILLIS, result));
+        return result;
+    }
+
+    /**
+     * Takes a snapshot once JRaft's applied index reaches {@code index}. JRaft updates it only after a whole batch, and
+     * until then would find nothing new. The wait is bounded because, on a full disk, the state machine may be waiting
+     * for the space that the snapshot frees.
+     */
+    private void snapshotWhenApplied(long index, int remainingMillis, CompletableFuture<Long> result) {
+        if (!isStopped() && remainingMillis > 0 && node.getLastAppliedLogIndex() < index) {
+            executor.executeAfter(1, () -> snapshotWhenApplied(index, remainingMillis - 1, result));
+            return;
+        }
+        try {
+            node.snapshot(status -> completeSnapshot(result, status));
+        } catch (ConsensusException e) {
+            result.completeExceptionally(e);
+        }
+    }
+
+    private void completeSnapshot(CompletableFuture<Long> result, Status status) {
+        if (status.isOk()) {
+            result.complete(stateMachine.lastSnapshot().getIndex());
+        } else {
+            ProposalFailure failure =
+                    status.getRaftError() == RaftError.EBUSY ? ProposalFailure.OVERLOADED : ProposalFailure.STOPPED;
+            result.completeExceptionally(new ConsensusException(failure, "snapshot failed: " + status.getErrorMsg()));
+        }
+    }
+
+    @Override
+    public ConsensusStatus status() {
+        Role role = stateMachine.role();
+        // Role changes queue behind entries, so a blocked apply thread never reports that leadership has ended.
+        boolean deposed = role.isLeader() && (!eligibility.isEligible() || node.getNodeState() != State.STATE_LEADER);
+        return status(deposed ? new Role(role.term(), null, false) : role);
+    }
+
+    private ConsensusStatus status(Role role) {
+        long applied = stateMachine.appliedIndex();
+        return new ConsensusStatus(
+                role.term(),
+                role.leader(),
+                role.isLeader(),
+                membership.isLearner(),
+                Math.max(stateMachine.committedIndex(), applied),
+                applied,
+                stateMachine.lastSnapshot().getIndex());
+    }
+
+    @Override
+    public Membership membership() {
+        return membership;
     }
 
     @Override
@@ -319,44 +362,40 @@ public final class JraftConsensus implements Consensus {
         eligibility.set(eligible);
     }
 
-    @Override
-    public ConsensusStatus status() {
-        Role role = driver.role();
-        // Role changes queue behind entries, so a blocked apply thread never reports that leadership has ended.
-        boolean deposed = role.leading() && (!eligibility.isEligible() || node.getNodeState() != State.STATE_LEADER);
-        return status(deposed ? new Role(role.term(), null, false) : role);
+    private @Nullable MemberId leader() {
+        return stateMachine.role().leader();
     }
 
-    /** The status with the role that the apply thread saw last. */
-    private ConsensusStatus appliedStatus() {
-        return status(driver.role());
+    /** Returns JRaft's applied index, or 0 if the node has stopped, in which case it rejects all entries anyway. */
+    private long nodeAppliedIndex() {
+        return node.getNodeState().isActive() ? node.getLastAppliedLogIndex() : 0;
     }
 
-    private ConsensusStatus status(Role role) {
-        long applied = driver.appliedIndex();
-        return new ConsensusStatus(
-                role.term(),
-                role.leader(),
-                role.leading(),
-                members.isLearner(),
-                Math.max(driver.committedIndex(), applied),
-                applied,
-                driver.snapshot().getIndex());
+    /** Sends a round of heartbeats. JRaft offers this only as part of a ReadIndex request. */
+    private void sendHeartbeats() {
+        var _ = readBarriers.next();
     }
 
-    @Override
-    public CompletableFuture<Void> transferLeadership(MemberId target) {
-        return isStopped() ? stoppedFuture() : transfer.transferTo(target);
+    /**
+     * Handles a request on the transport's thread if it comes from the known leader. Other senders may bring a new
+     * term, which JRaft writes to disk. So may a re-elected leader, but that is rare.
+     */
+    private boolean tryHandleInline(MemberId from, Runnable handler) {
+        return eligibility.isEligible() && from.equals(leader()) && node.tryRunInline(handler);
     }
 
-    @Override
-    public Membership membership() {
-        return membership;
+    private void onConflict(Throwable cause) {
+        stateMachine.recordFailure(cause);
+        executor.execute(() -> stopNode(cause)); // the caller may be an event loop that holds JRaft's lock
     }
 
-    @Override
-    public CompletableFuture<Long> snapshot() {
-        return isStopped() ? stoppedFuture() : snapshots.next();
+    private void stopNode(Throwable cause) {
+        node.onError(new RaftException(
+                ErrorType.ERROR_TYPE_STATE_MACHINE, RaftError.ESTATEMACHINE, "%s", String.valueOf(cause.getMessage())));
+    }
+
+    private boolean isStopped() {
+        return closed || stateMachine.failure() != null;
     }
 
     private static <T> CompletableFuture<T> stoppedFuture() {
@@ -366,32 +405,32 @@ public final class JraftConsensus implements Consensus {
 
     @Override
     public void close() {
-        gate.writeLock().lock();
+        closeLock.writeLock().lock();
         try {
-            if (stopped) {
+            if (closed) {
                 return;
             }
-            stopped = true;
+            closed = true;
         } finally {
-            gate.writeLock().unlock();
+            closeLock.writeLock().unlock();
         }
         receiver.close();
         earlyElection.close();
-        boolean interrupted = Thread.interrupted(); // it would keep JRaft from stopping its threads
+        boolean interrupted = Thread.interrupted(); // an interrupt would keep JRaft from stopping its threads
         try {
-            // A leader tells the best follower to take over, so the transport goes last.
+            // A leader sends TimeoutNow to its most up-to-date follower, so the transport is closed afterwards.
             node.shutdown();
             if (initialized) {
                 node.join();
             }
-            if (!window.awaitEmpty(CLOSE_LIMIT) || !urgentWindow.awaitEmpty(CLOSE_LIMIT)) {
-                LOG.warn("proposals were left without an answer");
+            if (!window.awaitEmpty(CLOSE_TIMEOUT) || !urgentWindow.awaitEmpty(CLOSE_TIMEOUT)) {
+                LOG.warn("timed out waiting for pending proposals to complete");
             }
         } catch (InterruptedException e) {
             interrupted = true;
         } finally {
             transport.close();
-            closeLog();
+            LogLoader.closeQuietly(log);
             executor.close();
             threads.join();
             JraftTasks.unregister(node.getGroupId());
@@ -401,14 +440,42 @@ public final class JraftConsensus implements Consensus {
         }
     }
 
-    private void closeLog() {
-        SegmentedLog opened = log;
-        if (opened != null) {
-            try {
-                opened.close();
-            } catch (IOException e) {
-                LOG.warn("could not close the consensus log", e);
+    /** Passes the apply thread's events on to the other components. */
+    private final class StateMachineListener implements JraftStateMachine.Listener {
+        private boolean wasLeader;
+
+        @Override
+        public void onRoleChange(Role role) {
+            if (wasLeader && !role.isLeader()) {
+                executor.execute(() -> node.ensureElectionAfterStepDown(role.term()));
             }
+            wasLeader = role.isLeader();
+            membership.scheduleRefresh();
+            transfer.onRoleChange(role);
+            earlyElection.restoreTimeout();
+            if (role.leader() != null) {
+                readBarriers.onLeaderChange();
+            }
+        }
+
+        @Override
+        public void onConfigurationChange() {
+            membership.onConfigurationChange();
+        }
+
+        @Override
+        public void onCommit(long term, long index) {
+            sender.onCommit(term, index);
+        }
+
+        @Override
+        public void onFatalError(Throwable cause) {
+            stopNode(cause);
+        }
+
+        @Override
+        public ConsensusStatus statusOf(Role role) {
+            return status(role);
         }
     }
 }

@@ -17,61 +17,126 @@ import dev.nightjar.consensus.Membership;
 import dev.nightjar.consensus.Membership.Members;
 import dev.nightjar.consensus.Membership.MembershipException;
 import dev.nightjar.consensus.Membership.MembershipFailure;
+import dev.nightjar.consensus.jraft.rpc.PeerIds;
+import dev.nightjar.consensus.jraft.storage.LogStorageAdapter;
+import dev.nightjar.consensus.log.LogRecord;
+import dev.nightjar.consensus.log.SegmentedLog;
+import java.io.IOException;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
-import java.util.function.IntSupplier;
 import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Changes the engine's configuration. Any thread.
+ * Implements {@link Membership} on JRaft's configuration changes. Thread-safe.
  *
- * <p>A learner is promoted by taking it out and adding it as a voter: the engine would otherwise go on replicating to
- * it as to a learner and never count its answers.
+ * <p>Queries use a cached copy of the configuration, because the apply thread and event loops must not wait for JRaft's
+ * node lock. The copy is refreshed on the executor.
+ *
+ * <p>Two JRaft behaviors need workarounds:
+ *
+ * <ul>
+ *   <li>A learner that is added as a voter is still replicated to as a learner, and its acknowledgements never count.
+ *       Promotion therefore removes the learner first.
+ *   <li>JRaft checks whether a new voter has caught up only when it responds to an append, and may start checking after
+ *       the last response. On an idle cluster it would wait forever, so empty entries are appended until the change
+ *       completes.
+ * </ul>
  */
-final class JraftMembership implements Membership {
+final class JraftMembership implements Membership, LogStorageAdapter.ConfigurationListener {
     private static final Logger LOG = LoggerFactory.getLogger(JraftMembership.class);
 
-    private static final long NUDGE_MILLIS = 50;
+    private static final long EMPTY_ENTRY_INTERVAL_MILLIS = 50;
 
-    private final QuickNode node;
-    private final MembersView members;
+    /** JRaft adopts a snapshot's configuration, without a callback, shortly after the state machine has loaded it. */
+    private static final long SNAPSHOT_REFRESH_MILLIS = 200;
+
+    private static final int MAX_CATCH_UP_ENTRIES = 1000;
+    private static final long MAX_CATCH_UP_BYTES = 1 << 20;
+
+    private final JraftNode node;
+    private final SegmentedLog log;
     private final TaskRunner executor;
     private final Supplier<@Nullable MemberId> leader;
-    private final IntSupplier lackWhenVoting;
+    private final ToLongFunction<MemberId> lastLogIndex;
     private final BooleanSupplier stopped;
 
+    /**
+     * The old and new voters of the last configuration known to be committed and of all later ones, by log index.
+     * Guarded by itself, because this object's monitor is held while waiting for the node lock.
+     */
+    private final TreeMap<Long, Set<PeerId>> votersByIndex = new TreeMap<>();
+
+    private final AtomicBoolean refreshScheduled = new AtomicBoolean();
+
+    /** Guarded by this. */
+    private int pendingChanges;
+
+    private volatile boolean soleVoter;
+    private volatile boolean learner;
+    private volatile boolean voter;
+    private volatile Members members = new Members(List.of(), List.of());
+
     JraftMembership(
-            QuickNode node,
-            MembersView members,
+            JraftNode node,
+            SegmentedLog log,
             TaskRunner executor,
             Supplier<@Nullable MemberId> leader,
-            IntSupplier lackWhenVoting,
+            ToLongFunction<MemberId> lastLogIndex,
             BooleanSupplier stopped) {
-        this.lackWhenVoting = lackWhenVoting;
-        this.leader = leader;
         this.node = node;
-        this.members = members;
+        this.log = log;
         this.executor = executor;
+        this.leader = leader;
+        this.lastLogIndex = lastLogIndex;
         this.stopped = stopped;
     }
 
     @Override
     public Members members() {
-        return members.members();
-    }
-
-    @Override
-    public boolean needs(MemberId member) {
-        return members.needs(member) || member.equals(leader.get());
+        return members;
     }
 
     @Override
     public boolean isVoter() {
-        return members.isVoter();
+        return voter;
+    }
+
+    boolean isLearner() {
+        return learner;
+    }
+
+    /**
+     * Returns whether no other member can be elected. Becomes false before a change is passed to JRaft, and true only
+     * while no change is pending.
+     */
+    boolean isSoleVoter() {
+        return soleVoter;
+    }
+
+    @Override
+    public boolean needs(MemberId member) {
+        if (members.voters().contains(member)) {
+            return true;
+        }
+        PeerId peer = PeerIds.peerOf(member);
+        boolean mayCount;
+        synchronized (votersByIndex) {
+            mayCount = votersByIndex.values().stream().anyMatch(voters -> voters.contains(peer));
+        }
+        if (mayCount) {
+            scheduleRefresh(); // no callback reports when this stops being true
+        }
+        return mayCount || member.equals(leader.get());
     }
 
     @Override
@@ -87,46 +152,128 @@ final class JraftMembership implements Membership {
 
     @Override
     public long logEnd(MemberId member) {
-        return ((MemberOptions) node.getOptions()).logEnds().of(member);
+        return lastLogIndex.applyAsLong(member);
+    }
+
+    @Override
+    public void onConfigurationAppend(LogEntry entry) {
+        Set<PeerId> voters = new HashSet<>(entry.getPeers());
+        if (entry.getOldPeers() != null) {
+            voters.addAll(entry.getOldPeers());
+        }
+        synchronized (votersByIndex) {
+            votersByIndex.put(entry.getId().getIndex(), voters);
+        }
+        scheduleRefresh();
+    }
+
+    @Override
+    public void onTruncate(long lastIndexKept) {
+        synchronized (votersByIndex) {
+            votersByIndex.tailMap(lastIndexKept, false).clear();
+        }
+        scheduleRefresh();
+    }
+
+    /** Refreshes the cache now and again shortly afterwards, in case the change comes from a snapshot. */
+    void onConfigurationChange() {
+        scheduleRefresh();
+        executor.executeAfter(SNAPSHOT_REFRESH_MILLIS, this::refresh);
+    }
+
+    /** Refreshes the cached configuration asynchronously. */
+    void scheduleRefresh() {
+        // Coalesced, or each call would block another thread while a hung disk holds the node lock.
+        if (refreshScheduled.compareAndSet(false, true)) {
+            executor.execute(this::refresh);
+        }
+    }
+
+    /** Refreshes the cached configuration. Blocks on the node lock. */
+    synchronized void refresh() {
+        refreshScheduled.set(false);
+        long applied = lastAppliedIndex();
+        synchronized (votersByIndex) {
+            Long lastCommitted = votersByIndex.floorKey(applied);
+            if (lastCommitted != null) {
+                votersByIndex.headMap(lastCommitted, false).clear();
+            }
+        }
+        @Nullable Configuration configuration = node.getCurrentConf();
+        if (configuration != null) {
+            PeerId self = node.getServerId();
+            voter = node.isVoter();
+            learner = configuration.getLearners().contains(self);
+            members = new Members(
+                    configuration.listPeers().stream().map(PeerIds::memberOf).toList(),
+                    configuration.listLearners().stream().map(PeerIds::memberOf).toList());
+            soleVoter = pendingChanges == 0 && configuration.listPeers().equals(List.of(self));
+        }
+    }
+
+    private long lastAppliedIndex() {
+        try {
+            return node.getLastAppliedLogIndex();
+        } catch (IllegalStateException e) {
+            return 0; // the node has stopped
+        }
     }
 
     @Override
     public CompletableFuture<Void> addVoter(MemberId member) {
         PeerId peer = PeerIds.peerOf(member);
-        CompletableFuture<Void> added = change((configuration, done) -> {
+        CompletableFuture<Void> added = submit((configuration, done) -> {
             if (configuration.contains(peer)) {
                 confirm(configuration, done);
             } else {
-                node.getOptions().setCatchupMargin(lackWhenVoting.getAsInt());
+                node.getOptions().setCatchupMargin(catchUpMargin());
                 node.addPeer(peer, done);
             }
         });
-        nudge(added);
+        appendEmptyEntriesUntil(added);
         return added;
     }
 
     /**
-     * Appends empty entries until a change is done. The engine looks whether a new voter has caught up only when the
-     * voter answers an append, and may begin to look after the last answer: with nobody writing it would wait for ever.
+     * Returns how many entries a new voter may still lack when it joins the quorum; at least 1. Writes may stall until
+     * it has them, so the margin is also limited in bytes.
      */
-    private void nudge(CompletableFuture<Void> change) {
-        executor.executeAfter(NUDGE_MILLIS, () -> {
+    private int catchUpMargin() {
+        long bytes = 0;
+        int entries = 0;
+        try {
+            while (entries < MAX_CATCH_UP_ENTRIES && bytes <= MAX_CATCH_UP_BYTES) {
+                LogRecord entry = log.read(log.lastIndex() - entries);
+                if (entry == null) {
+                    break;
+                }
+                bytes += entry.payload().remaining();
+                entries++;
+            }
+        } catch (IOException e) {
+            return 1; // replication will hit the same error and report it
+        }
+        return Math.max(1, bytes > MAX_CATCH_UP_BYTES ? entries - 1 : entries);
+    }
+
+    private void appendEmptyEntriesUntil(CompletableFuture<Void> change) {
+        executor.executeAfter(EMPTY_ENTRY_INTERVAL_MILLIS, () -> {
             if (change.isDone() || stopped.getAsBoolean()) {
                 return;
             }
             try {
-                node.propose(new Task(LogEntry.EMPTY_DATA, _ -> {}));
+                node.apply(new Task(LogEntry.EMPTY_DATA, _ -> {}));
             } catch (RuntimeException e) {
-                LOG.debug("the engine is busy enough without a nudge", e);
+                LOG.debug("failed to append an empty entry", e);
             }
-            nudge(change);
+            appendEmptyEntriesUntil(change);
         });
     }
 
     @Override
     public CompletableFuture<Void> addLearner(MemberId member) {
         PeerId peer = PeerIds.peerOf(member);
-        return change((configuration, done) -> {
+        return submit((configuration, done) -> {
             if (configuration.contains(peer) || configuration.getLearners().contains(peer)) {
                 confirm(configuration, done);
             } else {
@@ -136,29 +283,30 @@ final class JraftMembership implements Membership {
     }
 
     @Override
-    public CompletableFuture<Void> promote(MemberId learner) {
-        PeerId peer = PeerIds.peerOf(learner);
-        return change((configuration, done) -> {
-                    if (!configuration.getLearners().contains(peer)) {
-                        done.run(Status.OK());
-                    } else if (!node.listAliveLearners().contains(peer)) {
-                        done.run(new Status(RaftError.ECATCHUP, "learner %s is silent", learner.toString()));
-                    } else {
-                        node.removeLearners(List.of(peer), done);
-                    }
-                })
-                .thenCompose(_ -> addVoter(learner).exceptionallyCompose(failure -> restore(learner, failure)));
+    public CompletableFuture<Void> promote(MemberId member) {
+        PeerId peer = PeerIds.peerOf(member);
+        CompletableFuture<Void> removed = submit((configuration, done) -> {
+            if (!configuration.getLearners().contains(peer)) {
+                done.run(Status.OK());
+            } else if (!node.listAliveLearners().contains(peer)) {
+                done.run(new Status(RaftError.ECATCHUP, "learner %s is not responding", member.toString()));
+            } else {
+                node.removeLearners(List.of(peer), done);
+            }
+        });
+        return removed.thenCompose(
+                _ -> addVoter(member).exceptionallyCompose(failure -> restoreLearner(member, failure)));
     }
 
-    /** Takes a learner back in that did not become a voter after all. */
-    private CompletableFuture<Void> restore(MemberId learner, Throwable failure) {
-        return addLearner(learner).handle((_, _) -> null).thenCompose(_ -> CompletableFuture.failedFuture(failure));
+    /** Adds a learner back after a failed promotion, and then fails with the original cause. */
+    private CompletableFuture<Void> restoreLearner(MemberId member, Throwable failure) {
+        return addLearner(member).handle((_, _) -> null).thenCompose(_ -> CompletableFuture.failedFuture(failure));
     }
 
     @Override
     public CompletableFuture<Void> remove(MemberId member) {
         PeerId peer = PeerIds.peerOf(member);
-        return change((configuration, done) -> {
+        return submit((configuration, done) -> {
             if (configuration.contains(peer)) {
                 node.removePeer(peer, done);
             } else if (configuration.getLearners().contains(peer)) {
@@ -169,44 +317,55 @@ final class JraftMembership implements Membership {
         });
     }
 
-    /** For a change that is in the log already: it may not be committed yet, and JRaft is then busy. */
+    /** Confirms a change that is already in the log. If it is not committed yet, JRaft reports that it is busy. */
     private void confirm(Configuration configuration, Closure done) {
         node.changePeers(configuration, done);
     }
 
-    private CompletableFuture<Void> change(Step step) {
+    /**
+     * Runs a change on the executor. It receives the current configuration, and must either run the closure once or
+     * throw.
+     */
+    private CompletableFuture<Void> submit(BiConsumer<Configuration, Closure> change) {
         if (stopped.getAsBoolean()) {
-            return CompletableFuture.failedFuture(failure(MembershipFailure.STOPPED, "this member has stopped"));
+            return CompletableFuture.failedFuture(changeFailed(MembershipFailure.STOPPED, "this member has stopped"));
+        }
+        synchronized (this) {
+            pendingChanges++;
+            soleVoter = false;
         }
         CompletableFuture<Void> result = new CompletableFuture<>();
-        members.changeBegins();
-        executor.execute(() -> take(step, result));
+        executor.execute(() -> run(change, status -> complete(result, status)));
         return result;
     }
 
-    private void take(Step step, CompletableFuture<Void> result) {
-        Closure done = status -> {
-            members.changeEnded();
-            if (status.isOk()) {
-                result.complete(null);
-            } else {
-                result.completeExceptionally(failure(failureOf(status), String.valueOf(status.getErrorMsg())));
-            }
-        };
+    private void run(BiConsumer<Configuration, Closure> change, Closure done) {
         try {
             if (node.isLeader()) {
-                step.take(node.getCurrentConf(), done);
+                change.accept(node.getCurrentConf(), done);
             } else {
                 done.run(new Status(RaftError.EPERM, "Not leader"));
             }
         } catch (IllegalArgumentException | IllegalStateException e) {
-            // The configuration has changed since it was looked at.
+            // The configuration has changed since it was read.
             done.run(new Status(RaftError.EBUSY, "%s", String.valueOf(e.getMessage())));
         }
     }
 
-    private static MembershipException failure(MembershipFailure failure, String message) {
-        return new MembershipException(failure, "members not changed: " + message);
+    private void complete(CompletableFuture<Void> result, Status status) {
+        synchronized (this) {
+            pendingChanges--;
+            refresh();
+        }
+        if (status.isOk()) {
+            result.complete(null);
+        } else {
+            result.completeExceptionally(changeFailed(failureOf(status), String.valueOf(status.getErrorMsg())));
+        }
+    }
+
+    private static MembershipException changeFailed(MembershipFailure failure, String message) {
+        return new MembershipException(failure, "membership change failed: " + message);
     }
 
     private static MembershipFailure failureOf(Status status) {
@@ -220,11 +379,5 @@ final class JraftMembership implements Membership {
             case ENODESHUTDOWN, EHOSTDOWN, ESTOP, ESHUTDOWN -> MembershipFailure.STOPPED;
             default -> MembershipFailure.LEADERSHIP_LOST;
         };
-    }
-
-    /** One change; must run {@code done} once or throw. */
-    @FunctionalInterface
-    private interface Step {
-        void take(Configuration configuration, Closure done);
     }
 }

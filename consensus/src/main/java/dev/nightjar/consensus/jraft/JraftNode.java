@@ -4,49 +4,152 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import com.alipay.sofa.jraft.Closure;
+import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.conf.Configuration;
 import com.alipay.sofa.jraft.conf.ConfigurationEntry;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.core.State;
+import com.alipay.sofa.jraft.entity.LogEntry;
+import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.entity.PeerId;
+import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
+import com.alipay.sofa.jraft.entity.Task;
+import com.alipay.sofa.jraft.error.RaftError;
+import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
+import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import com.alipay.sofa.jraft.util.RepeatedTimer;
 import com.google.protobuf.Message;
+import dev.nightjar.common.SerialExecutor;
+import dev.nightjar.consensus.ConsensusConfig;
+import dev.nightjar.consensus.jraft.rpc.RequestReceiver;
+import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
+import java.lang.invoke.MethodType;
 import java.lang.invoke.VarHandle;
+import java.lang.reflect.Constructor;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * The engine's node, with three things that it gets wrong when members come and go, either of which can leave a cluster
- * without a leader for ever:
+ * JRaft's node, with workarounds for behavior that can leave a cluster without a leader, or a follower without
+ * progress, forever:
  *
  * <ul>
- *   <li>Whoever is asked whether an election would do, never says yes to a candidate that it does not know as a voter.
- *       But the candidate may be new to some only, or the one who is asked may be new itself and know nobody. The
- *       question changes nothing, and the vote itself goes by term and log alone.
- *   <li>A leader that loses the majority while it takes in a second voter believes for ever that it is still led.
- *   <li>A member that starts as a learner has no election timer, also after its promotion.
+ *   <li>JRaft rejects PreVotes from candidates outside the local configuration, which may be stale or still empty. See
+ *       {@link #handlePreVoteRequest}.
+ *   <li>A leader that loses its quorum while adding a second voter steps down, but never starts another election. See
+ *       {@link #ensureElectionAfterStepDown}.
+ *   <li>A node that starts as a learner has no election timer, even after its promotion. See
+ *       {@link #startElectionTimer}.
+ *   <li>A follower rejects entries that precede its own snapshot, as well as the older snapshot that the leader then
+ *       offers. This happens after its responses were lost for a while. A snapshot covers only committed entries, which
+ *       are identical on all members, so both requests are accepted here. JRaft still checks the sender's term.
  * </ul>
+ *
+ * <p>Thread-safe.
  */
-final class JraftNode extends QuickNode {
+final class JraftNode extends NodeImpl {
+    private static final Logger LOG = LoggerFactory.getLogger(JraftNode.class);
+
+    // JRaft has no API for the old half of a joint configuration, or for starting the election timer.
     private static final VarHandle CONFIGURATION;
     private static final VarHandle ELECTION_TIMER;
 
     static {
         try {
-            MethodHandles.Lookup fields = MethodHandles.privateLookupIn(NodeImpl.class, MethodHandles.lookup());
-            CONFIGURATION = fields.findVarHandle(NodeImpl.class, "conf", ConfigurationEntry.class);
-            ELECTION_TIMER = fields.findVarHandle(NodeImpl.class, "electionTimer", RepeatedTimer.class);
+            MethodHandles.Lookup lookup = MethodHandles.privateLookupIn(NodeImpl.class, MethodHandles.lookup());
+            CONFIGURATION = lookup.findVarHandle(NodeImpl.class, "conf", ConfigurationEntry.class);
+            ELECTION_TIMER = lookup.findVarHandle(NodeImpl.class, "electionTimer", RepeatedTimer.class);
         } catch (ReflectiveOperationException e) {
             throw new ExceptionInInitializerError(e);
         }
     }
 
-    /** See {@link QuickNode}. */
-    JraftNode(String group, PeerId self, Executor executor) {
-        super(group, self, executor);
+    // The private method that JRaft's proposal thread calls, and the type of its argument.
+    private static final MethodHandle APPEND;
+    private static final Constructor<?> PROPOSAL;
+    private static final VarHandle ENTRY;
+    private static final VarHandle DONE;
+    private static final VarHandle TERM;
+
+    static {
+        try {
+            Class<?> proposal = Class.forName(NodeImpl.class.getName() + "$LogEntryAndClosure");
+            PROPOSAL = proposal.getDeclaredConstructor();
+            PROPOSAL.setAccessible(true);
+            APPEND = MethodHandles.privateLookupIn(NodeImpl.class, MethodHandles.lookup())
+                    .findVirtual(NodeImpl.class, "executeApplyingTasks", MethodType.methodType(void.class, List.class));
+            MethodHandles.Lookup fields = MethodHandles.privateLookupIn(proposal, MethodHandles.lookup());
+            ENTRY = fields.findVarHandle(proposal, "entry", LogEntry.class);
+            DONE = fields.findVarHandle(proposal, "done", Closure.class);
+            TERM = fields.findVarHandle(proposal, "expectedTerm", long.class);
+        } catch (ReflectiveOperationException e) {
+            throw new ExceptionInInitializerError(e);
+        }
+    }
+
+    private final SerialExecutor proposals;
+    private final Supplier<LogId> lastSnapshot;
+
+    /** @param lastSnapshot returns the ID of the last entry in the latest local snapshot */
+    JraftNode(String groupId, PeerId self, Executor executor, Supplier<LogId> lastSnapshot) {
+        super(groupId, self);
+        this.proposals = new SerialExecutor(
+                executor,
+                ConsensusConfig.Limits.MAX_PROPOSALS_IN_FLIGHT + ConsensusConfig.Limits.MAX_URGENT_PROPOSALS_IN_FLIGHT);
+        this.lastSnapshot = lastSnapshot;
+    }
+
+    /** Appends a small entry on the calling thread if the node lock is free, which avoids JRaft's thread hand-offs. */
+    @Override
+    public void apply(Task task) {
+        boolean isSmall = task.getData().remaining() <= RequestReceiver.MAX_INLINE_BYTES;
+        if (!isSmall || !proposals.tryRunInline(() -> tryRunInline(() -> append(task)))) {
+            proposals.execute(() -> append(task));
+        }
+    }
+
+    private void append(Task task) {
+        try {
+            LogEntry entry = new LogEntry();
+            entry.setData(task.getData());
+            Object proposal = PROPOSAL.newInstance();
+            ENTRY.set(proposal, entry);
+            DONE.set(proposal, task.getDone());
+            TERM.set(proposal, task.getExpectedTerm());
+            List<Object> batch = new ArrayList<>(1); // JRaft modifies the list
+            batch.add(proposal);
+            APPEND.invokeExact((NodeImpl) this, batch);
+        } catch (Throwable e) { // declared by invokeExact
+            LOG.error("failed to append a proposal", e);
+            task.getDone().run(new Status(RaftError.EINTERNAL, String.valueOf(e)));
+        }
+    }
+
+    /**
+     * Runs a short call into this node on the calling thread, unless another thread holds the node lock and may be
+     * blocked on the disk.
+     *
+     * @return whether the call ran
+     */
+    boolean tryRunInline(Runnable call) {
+        if (!writeLock.tryLock()) {
+            return false;
+        }
+        writeLock.unlock(); // only a probe: parts of the call must run without the lock
+        JraftTasks.runInline(call);
+        return true;
     }
 
     /** Starts a learner's election timer, which has no effect until the learner is promoted. */
@@ -54,55 +157,51 @@ final class JraftNode extends QuickNode {
         ((RepeatedTimer) ELECTION_TIMER.get(this)).start();
     }
 
-    /** Whether this member is in the newest configuration; in both halves, if that is a joint one. */
+    /** Returns whether this node is a voter in the latest configuration, and in both halves of a joint one. */
     boolean isVoter() {
         readLock.lock();
         try {
-            ConfigurationEntry newest = (ConfigurationEntry) CONFIGURATION.get(this);
-            return newest.getConf().contains(getServerId())
-                    && (newest.isStable() || newest.getOldConf().contains(getServerId()));
+            ConfigurationEntry latest = (ConfigurationEntry) CONFIGURATION.get(this);
+            return latest.getConf().contains(getServerId())
+                    && (latest.isStable() || latest.getOldConf().contains(getServerId()));
         } finally {
             readLock.unlock();
         }
     }
 
+    /**
+     * Handles a PreVote regardless of the candidate's membership. This is safe because a PreVote changes no state, and
+     * the actual vote depends only on term and log.
+     */
     @Override
     public Message handlePreVoteRequest(RequestVoteRequest request) {
         Configuration configuration = getCurrentConf();
         if (configuration == null) {
-            return super.handlePreVoteRequest(request); // not started
+            return super.handlePreVoteRequest(request); // not initialized
         }
         if (configuration.isEmpty()) {
-            return answerWithoutLog(request);
+            // The log is empty too, so any candidate is up to date. A stale term is detected by the actual vote.
+            return RequestVoteResponse.newBuilder()
+                    .setTerm(request.getTerm() - 1)
+                    .setGranted(getLeaderId() == null)
+                    .build();
         }
         List<PeerId> voters = configuration.listPeers();
-        boolean known = voters.stream().anyMatch(voter -> voter.toString().equals(request.getServerId()));
-        // The engine uses the name only to look whether it knows it.
+        if (voters.stream().anyMatch(voter -> voter.toString().equals(request.getServerId()))) {
+            return super.handlePreVoteRequest(request);
+        }
+        // JRaft uses the candidate's ID only for the membership check, so any voter's ID can stand in.
         return super.handlePreVoteRequest(
-                known
-                        ? request
-                        : request.toBuilder()
-                                .setServerId(voters.getFirst().toString())
-                                .build());
-    }
-
-    /** Who knows no members has no entry either, so that every log is as good as its own. */
-    private Message answerWithoutLog(RequestVoteRequest request) {
-        return RequestVoteResponse.newBuilder()
-                .setTerm(request.getTerm() - 1) // that of the candidate; if it is too old the vote will tell
-                .setGranted(getLeaderId() == null)
-                .build();
+                request.toBuilder().setServerId(voters.getFirst().toString()).build());
     }
 
     /**
-     * To be called when this member leads no more. Does what a vote for a candidate with an empty log would do: nothing
-     * if there has been another election, and else it makes the engine look for a leader again.
-     *
-     * @param term in which it led
+     * Makes a former leader of {@code term} look for a new leader, by injecting a vote request for the next term from a
+     * candidate with an empty log. This has no effect if another election has already taken place.
      */
-    void ledUntil(long term) {
-        // Asked with the engine's lock, so that the change is complete. One that hands over still brings its successor
-        // up to date.
+    void ensureElectionAfterStepDown(long term) {
+        // isLeader(true) takes the node lock, so the step-down is complete. A transferring leader must keep
+        // replicating.
         if (isLeader(true) || getNodeState() != State.STATE_FOLLOWER) {
             return;
         }
@@ -115,5 +214,57 @@ final class JraftNode extends QuickNode {
                 .setLastLogTerm(0)
                 .setPreVote(false)
                 .build());
+    }
+
+    @Override
+    public @Nullable Message handleAppendEntriesRequest(AppendEntriesRequest request, RpcRequestClosure done) {
+        return super.handleAppendEntriesRequest(trimToSnapshot(request, lastSnapshot.get()), done);
+    }
+
+    /** Removes the entries that the local snapshot covers from a request. */
+    static AppendEntriesRequest trimToSnapshot(AppendEntriesRequest request, LogId snapshot) {
+        long overlap = snapshot.getIndex() - request.getPrevLogIndex();
+        if (overlap <= 0) {
+            return request;
+        }
+        int skipped = (int) Math.min(overlap, request.getEntriesCount());
+        List<EntryMeta> entries = request.getEntriesList();
+        long skippedBytes = entries.subList(0, skipped).stream()
+                .mapToLong(EntryMeta::getDataLen)
+                .sum();
+        AppendEntriesRequest.Builder trimmed = request.toBuilder()
+                .setPrevLogIndex(snapshot.getIndex())
+                .setPrevLogTerm(snapshot.getTerm())
+                .clearEntries()
+                .addAllEntries(entries.subList(skipped, entries.size()));
+        if (request.hasData()) {
+            trimmed.setData(request.getData().substring((int) skippedBytes));
+        }
+        return trimmed.build();
+    }
+
+    /** Treats a snapshot that is not newer than the local one as a heartbeat, and reports it as installed. */
+    @Override
+    public @Nullable Message handleInstallSnapshot(InstallSnapshotRequest request, RpcRequestClosure done) {
+        LogId snapshot = lastSnapshot.get();
+        if (request.getMeta().getLastIncludedIndex() > snapshot.getIndex()) {
+            return super.handleInstallSnapshot(request, done);
+        }
+        AppendEntriesRequest heartbeat = AppendEntriesRequest.newBuilder()
+                .setGroupId(request.getGroupId())
+                .setServerId(request.getServerId())
+                .setPeerId(request.getPeerId())
+                .setTerm(request.getTerm())
+                .setPrevLogIndex(snapshot.getIndex())
+                .setPrevLogTerm(snapshot.getTerm())
+                .setCommittedIndex(snapshot.getIndex())
+                .build();
+        Message result = super.handleAppendEntriesRequest(heartbeat, done);
+        return result instanceof AppendEntriesResponse response
+                ? InstallSnapshotResponse.newBuilder()
+                        .setTerm(response.getTerm())
+                        .setSuccess(response.getSuccess())
+                        .build()
+                : result;
     }
 }

@@ -4,85 +4,119 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import com.alipay.sofa.jraft.JRaftServiceFactory;
+import com.alipay.sofa.jraft.conf.Configuration;
+import com.alipay.sofa.jraft.entity.codec.LogEntryCodecFactory;
+import com.alipay.sofa.jraft.entity.codec.v2.LogEntryV2CodecFactory;
 import com.alipay.sofa.jraft.option.ApplyTaskMode;
+import com.alipay.sofa.jraft.option.NodeOptions;
 import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.option.ReadOnlyOption;
+import com.alipay.sofa.jraft.storage.LogStorage;
+import com.alipay.sofa.jraft.storage.RaftMetaStorage;
+import com.alipay.sofa.jraft.storage.SnapshotStorage;
 import com.alipay.sofa.jraft.util.concurrent.FixedThreadsExecutorGroup;
 import com.alipay.sofa.jraft.util.concurrent.SingleThreadExecutor;
 import dev.nightjar.common.SerialExecutor;
 import dev.nightjar.consensus.ConsensusConfig;
-import dev.nightjar.consensus.Transport;
+import dev.nightjar.consensus.jraft.rpc.PeerIds;
+import dev.nightjar.consensus.jraft.rpc.PeerRpcFactory;
+import dev.nightjar.consensus.jraft.rpc.RequestReceiver;
+import dev.nightjar.consensus.jraft.rpc.RequestSender;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 
-/** The engine's settings, with a reason for each that is not its default. */
-final class JraftOptions {
-    /**
-     * More than the proposals that may be in flight, urgent ones included, so that no queue of the engine is ever full.
-     */
-    private static final int RING_SIZE = 2 * ConsensusConfig.Limits.MAX_PROPOSALS_IN_FLIGHT;
+/** The JRaft settings of a member, including the storage, transport and threads that replace JRaft's own. */
+final class JraftOptions extends NodeOptions implements PeerRpcFactory.Options {
+    /** Larger than the limits on ordinary and urgent proposals together, so that JRaft's ring buffers never fill. */
+    private static final int RING_BUFFER_SIZE = 2 * ConsensusConfig.Limits.MAX_PROPOSALS_IN_FLIGHT;
 
-    /** One group of the log; small groups waste syncs. */
-    private static final int GROUP_BYTES = 4 << 20;
+    /** The size limit of one group commit. Smaller groups need more fsyncs. */
+    private static final int MAX_GROUP_COMMIT_BYTES = 4 << 20;
 
     /**
-     * Entries in one message to a member that is behind. In between the same thread serves clients; and objects that
-     * fill half a region of the heap are collected in another way, which halted the leader four times a second.
+     * The size limit of one message to a lagging follower. Larger ones delay the clients on the same event loop, and
+     * are humongous allocations for G1.
      */
-    private static final int MESSAGE_BYTES = 256 << 10;
+    private static final int MAX_APPEND_BYTES = 256 << 10;
 
-    /** More than a leader may leave uncommitted; see {@link ApplyBacklog} for why, and for the limit of all others. */
-    private static final long ENTRIES_IN_MEMORY_BYTES = 512L << 20;
+    /** More than a leader can leave uncommitted. {@code ApplyBacklog} explains why, and enforces the actual limit. */
+    private static final long MAX_LOG_MEMORY_BYTES = 512L << 20;
 
-    /**
-     * What a member may take to fetch a snapshot and load it: enough for 8 GB over a link of 20 Mbit/s. If it vanishes
-     * meanwhile, the end of its connection tells.
-     */
-    private static final int SNAPSHOT_MILLIS =
-            Math.toIntExact(Duration.ofHours(1).toMillis());
+    /** Enough for 8 GB at 20 Mbit/s. A follower that dies during the transfer is detected by its connection closing. */
+    private static final Duration INSTALL_SNAPSHOT_TIMEOUT = Duration.ofHours(1);
 
-    private JraftOptions() {}
+    private final RequestSender sender;
 
-    static MemberOptions of(ConsensusConfig config, Transport transport, CommitNotifier commitNews, Executor executor) {
+    JraftOptions(ConsensusConfig config, RequestSender sender, Executor executor) {
+        this.sender = sender;
         int electionMillis = Math.toIntExact(config.timing().election().toMillis());
-        MemberOptions options = new MemberOptions(config, transport, commitNews);
-        options.setElectionTimeoutMs(electionMillis);
-        options.setInitialConf(PeerIds.configurationOf(config.initialVoters()));
-        options.setLogUri("log");
-        options.setRaftMetaUri("vote");
-        options.setSnapshotUri(config.snapshotDirectory().toString());
-        options.setSnapshotIntervalSecs(0); // the server says when
-        options.setDisableCli(true);
-        options.setApplyTaskMode(ApplyTaskMode.NonBlocking);
-        options.setSharedTimerPool(true);
-        options.setSharedElectionTimer(true);
-        options.setSharedVoteTimer(true);
-        options.setSharedStepDownTimer(true);
-        options.setSharedSnapshotTimer(true);
-        options.setRpcProcessorThreadPoolSize(6); // callbacks of votes and snapshots
-        options.setRpcDefaultTimeout(2 * electionMillis); // a lost append is noticed after this
-        options.setRpcInstallSnapshotTimeout(SNAPSHOT_MILLIS);
-        options.setAppendEntriesExecutors(new ReplicatorExecutors(executor, RequestReceiver.MAX_LOG_REQUESTS));
-        tune(options.getRaftOptions(), config, electionMillis);
-        return options;
+        setElectionTimeoutMs(electionMillis);
+        setInitialConf(new Configuration(
+                config.initialVoters().stream().map(PeerIds::peerOf).toList()));
+        setLogUri("log");
+        setRaftMetaUri("vote");
+        setSnapshotUri(config.snapshotDirectory().toString());
+        setSnapshotIntervalSecs(0); // the server triggers snapshots
+        setDisableCli(true);
+        setApplyTaskMode(ApplyTaskMode.NonBlocking);
+        setSharedTimerPool(true);
+        setSharedElectionTimer(true);
+        setSharedVoteTimer(true);
+        setSharedStepDownTimer(true);
+        setSharedSnapshotTimer(true);
+        setRpcProcessorThreadPoolSize(6); // runs vote and snapshot callbacks
+        setRpcDefaultTimeout(2 * electionMillis); // detects a lost append
+        setRpcInstallSnapshotTimeout(Math.toIntExact(INSTALL_SNAPSHOT_TIMEOUT.toMillis()));
+        setAppendEntriesExecutors(new ReplicatorExecutors(executor, RequestReceiver.MAX_LOG_REQUESTS));
+
+        RaftOptions raft = sender.raftOptions();
+        raft.setSync(config.fsync());
+        raft.setSyncMeta(config.fsync()); // JRaft does not sync snapshot metadata by default
+        raft.setMaxAppendBufferSize(MAX_GROUP_COMMIT_BYTES);
+        raft.setMaxBodySize(MAX_APPEND_BYTES);
+        raft.setMaxLogsInMemoryBytes(MAX_LOG_MEMORY_BYTES);
+        raft.setDisruptorBufferSize(RING_BUFFER_SIZE);
+        raft.setReadOnlyOptions(ReadOnlyOption.ReadOnlySafe); // lease reads would depend on clocks
+        raft.setMaxElectionDelayMs(electionMillis); // randomizes the timeout between 1x and 2x
+        raft.setElectionHeartbeatFactor(
+                Math.max(1, electionMillis / (int) config.timing().heartbeat().toMillis()));
+        raft.setEnableLogEntryChecksum(false); // the log and the messages have their own, faster checksums
+        raft.setOpenStatistics(false);
+        setRaftOptions(raft);
     }
 
-    private static void tune(RaftOptions options, ConsensusConfig config, int electionMillis) {
-        options.setSync(config.fsync());
-        options.setSyncMeta(config.fsync()); // by default the engine does not sync snapshot metadata
-        options.setMaxAppendBufferSize(GROUP_BYTES);
-        options.setMaxBodySize(MESSAGE_BYTES);
-        options.setMaxLogsInMemoryBytes(ENTRIES_IN_MEMORY_BYTES);
-        options.setDisruptorBufferSize(RING_SIZE);
-        options.setReadOnlyOptions(ReadOnlyOption.ReadOnlySafe); // no trust in clocks
-        options.setMaxElectionDelayMs(electionMillis); // spreads elections over one more timeout
-        options.setElectionHeartbeatFactor(
-                Math.max(1, electionMillis / (int) config.timing().heartbeat().toMillis()));
-        options.setEnableLogEntryChecksum(false); // the log and the messages have their own, which are faster
-        options.setOpenStatistics(false);
+    @Override
+    public RequestSender sender() {
+        return sender;
+    }
+
+    /** Supplies already opened storage to JRaft. */
+    record StorageFactory(LogStorage log, RaftMetaStorage vote, SnapshotStorage snapshots)
+            implements JRaftServiceFactory {
+
+        @Override
+        public LogStorage createLogStorage(String uri, RaftOptions options) {
+            return log;
+        }
+
+        @Override
+        public RaftMetaStorage createRaftMetaStorage(String uri, RaftOptions options) {
+            return vote;
+        }
+
+        @Override
+        public SnapshotStorage createSnapshotStorage(NodeOptions options) {
+            return snapshots;
+        }
+
+        @Override
+        public LogEntryCodecFactory createLogEntryCodecFactory() {
+            return LogEntryV2CodecFactory.getInstance();
+        }
     }
 
     /** Gives each replicator a serial executor on the member's threads. JRaft's default is a static thread pool. */

@@ -6,84 +6,83 @@ package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.Closure;
 import com.alipay.sofa.jraft.Iterator;
-import com.alipay.sofa.jraft.StateMachine;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.conf.Configuration;
 import com.alipay.sofa.jraft.entity.LeaderChangeContext;
 import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
+import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
 import dev.nightjar.consensus.Activity;
+import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.Proposal;
+import dev.nightjar.consensus.StateMachine;
+import dev.nightjar.consensus.jraft.rpc.PeerIds;
+import dev.nightjar.consensus.jraft.storage.LogStorageAdapter.DurableIndex;
+import dev.nightjar.consensus.jraft.storage.SnapshotDirectory;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Translates the engine's callbacks for our state machine. Everything runs on the engine's apply thread, except that
- * {@link #failing} and the getters may be called by any thread.
+ * Adapts JRaft's state machine callbacks to our {@link StateMachine}, and tracks the role and log position that they
+ * report. Callbacks run on JRaft's apply thread; the getters and {@link #recordFailure} are thread-safe.
  */
-final class JraftStateMachine implements StateMachine {
+final class JraftStateMachine implements com.alipay.sofa.jraft.StateMachine {
     private static final Logger LOG = LoggerFactory.getLogger(JraftStateMachine.class);
 
-    private final dev.nightjar.consensus.StateMachine stateMachine;
-    private final Snapshots snapshots;
-    private final DurableIndex ownLog;
-    private final Activity applying = new Activity("apply");
+    private final StateMachine delegate;
     private final MemberId self;
-    private final Supplier<dev.nightjar.consensus.ConsensusStatus> status;
+    private final DurableIndex durableIndex;
+    private final Listener listener;
+    private final Activity applying = new Activity("apply");
     private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
-    private Consumer<Role> roleListener = role -> {};
-    private Runnable membersListener = () -> {};
-    private CommitListener commitListener = (term, index) -> {};
-    private Consumer<Throwable> stopper = cause -> {};
-    private volatile Role role = new Role(0, null, false);
+    private volatile Role role;
     private volatile long appliedIndex;
     private volatile long committedIndex;
-    private volatile LogId snapshot = new LogId();
-
-    /** Is told, on the apply thread, how far the leader of a term has committed its log. */
-    interface CommitListener {
-        void committed(long term, long index);
-    }
-
-    JraftStateMachine(
-            dev.nightjar.consensus.StateMachine stateMachine,
-            MemberId self,
-            DurableIndex ownLog,
-            Supplier<dev.nightjar.consensus.ConsensusStatus> status) {
-        this.ownLog = ownLog;
-        this.stateMachine = stateMachine;
-        this.snapshots = new Snapshots(stateMachine);
-        this.self = self;
-        this.status = status;
-    }
+    private volatile LogId lastSnapshot = new LogId();
 
     /**
-     * Sets, before the engine starts, who is told about changes of role (before the state machine), of members and of
-     * what is committed, and how to stop the engine.
+     * The local view of leadership in a term.
+     *
+     * @param leader null if unknown
+     * @param isLeader whether this member is the leader and may propose
      */
-    void connect(
-            Consumer<Role> newRoleListener,
-            Runnable newMembersListener,
-            CommitListener newCommitListener,
-            Consumer<Throwable> newStopper) {
-        roleListener = newRoleListener;
-        membersListener = newMembersListener;
-        commitListener = newCommitListener;
-        stopper = newStopper;
+    record Role(long term, @Nullable MemberId leader, boolean isLeader) {}
+
+    /** Receives events on the apply thread. */
+    interface Listener {
+        /** Called before the state machine is notified. */
+        void onRoleChange(Role role);
+
+        /** Called when JRaft's configuration has changed, or is about to be replaced by a snapshot's. */
+        void onConfigurationChange();
+
+        /** Called on the leader after it has applied a batch that ends at {@code index}. */
+        void onCommit(long term, long index);
+
+        /** Called for a failure that JRaft does not know about, and that must stop the node. */
+        void onFatalError(Throwable cause);
+
+        /** Returns the status to report to the state machine for a new role. */
+        ConsensusStatus statusOf(Role role);
     }
 
-    /** Sets, before the engine starts, the term that this member had reached in its last run. */
-    void resumeAt(long term) {
-        role = new Role(term, null, false);
+    /** @param term the persisted term */
+    JraftStateMachine(StateMachine delegate, MemberId self, long term, DurableIndex durableIndex, Listener listener) {
+        this.delegate = delegate;
+        this.self = self;
+        this.role = new Role(term, null, false);
+        this.durableIndex = durableIndex;
+        this.listener = listener;
     }
 
     Activity activity() {
@@ -94,82 +93,86 @@ final class JraftStateMachine implements StateMachine {
         return role;
     }
 
-    /** The index of the last entry that the state machine has applied. */
     long appliedIndex() {
         return appliedIndex;
     }
 
-    /** The index of the last entry that was handed to the state machine. */
+    /** Returns the index of the last entry that was passed to the state machine. */
     long committedIndex() {
         return committedIndex;
     }
 
-    /** The last entry in the newest snapshot, or number 0 of term 0. Not to be changed. */
-    LogId snapshot() {
-        return snapshot;
+    /** Returns the ID of the last entry in the latest snapshot, or (0, 0). It must not be modified. */
+    LogId lastSnapshot() {
+        return lastSnapshot;
     }
 
-    /** Why the engine failed, or null. */
+    /** Returns the error that stopped this member, or null. */
     @Nullable
     Throwable failure() {
         return failure.get();
     }
 
-    /** Notes why the engine is about to fail; the first reason counts. */
-    void failing(Throwable cause) {
+    /** Records why the member is about to stop. The first cause wins. */
+    void recordFailure(Throwable cause) {
         failure.compareAndSet(null, cause);
     }
 
     @Override
     public void onApply(Iterator iterator) {
-        CommittedEntries entries = new CommittedEntries(iterator, this);
+        Batch batch = new Batch(iterator);
         applying.begin();
         try {
-            stateMachine.apply(entries);
-            if (!entries.exhausted()) {
-                throw new IllegalStateException("the state machine left entries behind");
+            delegate.apply(batch);
+            if (!batch.exhausted) {
+                throw new IllegalStateException("the state machine did not consume all entries");
             }
-            if (role.leading()) {
-                commitListener.committed(role.term(), committedIndex);
+            if (role.isLeader()) {
+                listener.onCommit(role.term(), committedIndex);
             }
         } catch (RuntimeException | Error e) {
-            LOG.error("applying entry {} failed", iterator.getIndex(), e);
-            failing(e);
+            LOG.error("failed to apply entry {}", iterator.getIndex(), e);
+            recordFailure(e);
             throw e;
         } finally {
             applying.end();
         }
     }
 
-    /** The state machine is about to see an entry. */
-    void handingOver(long index, long term) {
-        applying.begin();
-        ownLog.await(index, term, () -> failure.get() != null);
-        committedIndex = index;
-    }
-
-    /** The state machine is done with an entry. */
-    void applied(long index) {
-        appliedIndex = index;
-    }
-
+    /** Saves a snapshot. A failure is not fatal and leaves the previous snapshot in place. */
     @Override
     public void onSnapshotSave(SnapshotWriter writer, Closure done) {
-        LogId last = lastOf(writer.getCurrentMeta());
+        CompletableFuture<Void> saved;
         applying.begin();
         try {
-            snapshots.save(writer, status -> {
-                if (status.isOk()) {
-                    snapshot = last;
-                }
-                done.run(status);
-            });
+            try {
+                saved = delegate.saveSnapshot(Path.of(writer.getPath()));
+            } catch (IOException | RuntimeException | Error e) {
+                saved = CompletableFuture.failedFuture(e);
+            }
+            var _ = saved.whenComplete(
+                    (_, error) -> done.run(error == null ? finishSnapshot(writer) : snapshotFailed(error)));
         } finally {
             applying.end();
         }
     }
 
-    private static LogId lastOf(SnapshotMeta meta) {
+    private Status finishSnapshot(SnapshotWriter writer) {
+        try {
+            SnapshotDirectory.writeMetadata(writer, writer.getCurrentMeta());
+            lastSnapshot = lastEntryOf(writer.getCurrentMeta());
+            return Status.OK();
+        } catch (IOException e) {
+            return snapshotFailed(e);
+        }
+    }
+
+    private static Status snapshotFailed(Throwable cause) {
+        LOG.warn("failed to save a Raft snapshot", cause);
+        return new Status(RaftError.ECANCELED, "%s", String.valueOf(cause.getMessage()));
+    }
+
+    private static LogId lastEntryOf(SnapshotMeta meta) {
         return new LogId(meta.getLastIncludedIndex(), meta.getLastIncludedTerm());
     }
 
@@ -178,71 +181,131 @@ final class JraftStateMachine implements StateMachine {
         SnapshotMeta meta = reader.load();
         long index = meta.getLastIncludedIndex();
         try {
-            stateMachine.loadSnapshot(Path.of(reader.getPath()), index);
+            delegate.loadSnapshot(Path.of(reader.getPath()), index);
             appliedIndex = Math.max(appliedIndex, index);
             committedIndex = Math.max(committedIndex, index);
-            snapshot = lastOf(meta);
-            membersListener.run();
+            lastSnapshot = lastEntryOf(meta);
+            listener.onConfigurationChange();
             return true;
         } catch (IOException | RuntimeException | Error e) {
-            LOG.error("could not load the snapshot of entry {}", index, e);
-            failing(e);
+            LOG.error("failed to load the Raft snapshot at index {}", index, e);
+            recordFailure(e);
             return false;
         }
     }
 
     @Override
     public void onLeaderStart(long term) {
-        become(new Role(term, self, true));
+        changeRole(new Role(term, self, true));
     }
 
     @Override
     public void onLeaderStop(Status reason) {
-        become(new Role(role.term(), null, false));
+        changeRole(new Role(role.term(), null, false));
     }
 
     @Override
     public void onStartFollowing(LeaderChangeContext context) {
-        become(new Role(context.getTerm(), PeerIds.memberOrNull(context.getLeaderId()), false));
+        changeRole(new Role(context.getTerm(), PeerIds.memberOrNull(context.getLeaderId()), false));
     }
 
     @Override
     public void onStopFollowing(LeaderChangeContext context) {
-        become(new Role(context.getTerm(), null, false));
+        changeRole(new Role(context.getTerm(), null, false));
     }
 
-    private void become(Role next) {
-        role = next;
-        roleListener.accept(next);
+    private void changeRole(Role newRole) {
+        role = newRole;
+        listener.onRoleChange(newRole);
         try {
-            stateMachine.leaderChanged(status.get());
+            delegate.leaderChanged(listener.statusOf(newRole));
         } catch (RuntimeException | Error e) {
-            LOG.error("the state machine failed at a change of leader", e);
-            failing(e);
-            stopper.accept(e);
+            LOG.error("the state machine failed to handle a leader change", e);
+            recordFailure(e);
+            listener.onFatalError(e);
         }
     }
 
     @Override
     public void onError(RaftException error) {
-        failing(error);
+        recordFailure(error);
         Throwable cause = failure.get();
         role = new Role(role.term(), null, false);
-        roleListener.accept(role);
+        listener.onRoleChange(role);
         try {
-            stateMachine.failed(cause == null ? error : cause);
+            delegate.failed(cause == null ? error : cause);
         } catch (RuntimeException | Error e) {
-            LOG.error("the state machine failed at the news of a failure", e);
+            LOG.error("the state machine failed to handle a Raft error", e);
         }
     }
 
     @Override
     public void onConfigurationCommitted(Configuration configuration) {
-        membersListener.run();
+        listener.onConfigurationChange();
     }
 
     @Override
-    public void onShutdown() {
-        // Whoever closes the engine waits for its threads.
+    public void onShutdown() {}
+
+    /** Iterates over committed entries, skipping the empty ones that {@link JraftMembership} appends. */
+    private final class Batch implements StateMachine.Entries {
+        private final Iterator iterator;
+        private boolean started;
+        private boolean exhausted;
+        private @Nullable Proposal proposal;
+
+        Batch(Iterator iterator) {
+            this.iterator = iterator;
+        }
+
+        @Override
+        public boolean next() {
+            if (exhausted) {
+                return false;
+            }
+            if (started) {
+                advance();
+            }
+            started = true;
+            while (iterator.hasNext() && !iterator.getData().hasRemaining()) {
+                advance();
+            }
+            if (!iterator.hasNext()) {
+                exhausted = true;
+                proposal = null;
+                return false;
+            }
+            applying.begin();
+            durableIndex.await(iterator.getIndex(), iterator.getTerm(), () -> failure.get() != null);
+            committedIndex = iterator.getIndex();
+            proposal = iterator.done() instanceof ProposalWindow.Permit permit ? permit.deliver() : null;
+            return true;
+        }
+
+        private void advance() {
+            appliedIndex = iterator.getIndex();
+            iterator.next();
+        }
+
+        @Override
+        public long index() {
+            return iterator.getIndex();
+        }
+
+        @Override
+        public long term() {
+            return iterator.getTerm();
+        }
+
+        @Override
+        public ByteBuffer command() {
+            // A replicator may be reading the same buffer, so its position must not change.
+            return iterator.getData().duplicate();
+        }
+
+        @Override
+        public @Nullable Proposal proposal() {
+            return proposal;
+        }
     }
 }

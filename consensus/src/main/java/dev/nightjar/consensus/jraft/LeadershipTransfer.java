@@ -10,6 +10,8 @@ import dev.nightjar.common.TaskRunner;
 import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
+import dev.nightjar.consensus.jraft.JraftStateMachine.Role;
+import dev.nightjar.consensus.jraft.rpc.PeerIds;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;

@@ -9,6 +9,9 @@ import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.ForwardingFileSystem;
 import dev.nightjar.consensus.ConsensusConfig;
+import dev.nightjar.consensus.LogCorruptException;
+import dev.nightjar.consensus.jraft.storage.LogStorageAdapter;
+import dev.nightjar.consensus.jraft.storage.SnapshotFiles;
 import dev.nightjar.consensus.log.LogOptions;
 import dev.nightjar.consensus.log.SegmentedLog;
 import java.io.IOException;
@@ -23,135 +26,128 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A log that is being opened on a helper thread. Owned by the thread that starts the member.
- *
- * <p>What is found wrong is told by {@link #finish}, and what has to be changed on the disk waits for it: it makes no
- * difference to anybody else when the reading began.
+ * Opens a member's log on a background thread, concurrently with the rest of the server's startup. Repairs and other
+ * writes wait for {@link JraftConsensus#start}, so a server that fails to start leaves the disk untouched. Not
+ * thread-safe.
  */
 public final class LogLoader implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LogLoader.class);
 
     private final ConsensusConfig config;
     private final ThreadTracker threads = new ThreadTracker();
-    private final CompletableFuture<Void> allowed = new CompletableFuture<>();
+    private final CompletableFuture<Void> writesAllowed = new CompletableFuture<>();
 
-    /** Completes when the helper waits for {@link #allowed}. */
-    private final CompletableFuture<Void> held = new CompletableFuture<>();
+    /** Completes when the background thread blocks on {@link #writesAllowed}. */
+    private final CompletableFuture<Void> blockedOnWrite = new CompletableFuture<>();
 
-    private final CompletableFuture<Opened> result;
-    private boolean finished;
+    private final CompletableFuture<LoadedLog> result = new CompletableFuture<>();
+    private boolean ownsLog = true;
 
-    /** @param configurations the configuration entries that were found in the log */
-    record Opened(SegmentedLog log, List<LogEntry> configurations) {}
+    /** An open log, with the configuration entries that it contains. */
+    record LoadedLog(SegmentedLog log, List<LogEntry> configurations) {}
 
     private LogLoader(ConsensusConfig config, @Nullable FileSystem files) {
         this.config = config;
-        CompletableFuture<Opened> opening = new CompletableFuture<>();
-        this.result = opening;
-        runHelper(() -> {
+        runInBackground(() -> {
             try {
-                opening.complete(open(files == null ? disk() : files));
+                result.complete(open(files == null ? prepareDirectory() : files));
             } catch (IOException | RuntimeException | Error e) {
-                opening.completeExceptionally(e);
+                result.completeExceptionally(e);
             }
         });
     }
 
-    /** Begins to read the log of a directory. If that is missing it is made when the member starts. */
+    /** Starts loading the log. Errors are reported by {@link #end} or when the member starts. */
     public static LogLoader start(ConsensusConfig config) {
         return new LogLoader(config, null);
     }
 
-    /** Begins to read a log on a given file system. */
+    /** Starts loading the log from a test's file system. */
     static LogLoader start(ConsensusConfig config, FileSystem files) {
         return new LogLoader(config, files);
     }
 
-    /** Whose log it is. */
     ConsensusConfig config() {
         return config;
     }
 
-    private FileSystem disk() throws IOException {
+    /** Returns the tracker of the log's background threads, which the member uses for its own threads too. */
+    ThreadTracker threads() {
+        return threads;
+    }
+
+    private void runInBackground(Runnable task) {
+        threads.start("nightjar-log-helper", task);
+    }
+
+    private FileSystem prepareDirectory() throws IOException {
         if (!Files.isDirectory(config.logDirectory())) {
-            awaitAllowed();
+            awaitWritesAllowed();
         }
         FileSystem files = config.environment().fileSystem();
         files.createDirectoriesDurably(config.logDirectory());
         return files;
     }
 
-    private void awaitAllowed() throws IOException {
-        held.complete(null);
+    private void awaitWritesAllowed() throws IOException {
+        blockedOnWrite.complete(null);
         try {
-            allowed.join();
+            writesAllowed.join();
         } catch (CompletionException e) {
             throw new IOException(e.getCause());
         }
     }
 
-    /** The member's threads, which the caller of {@link #finish} has to join. */
-    ThreadTracker threads() {
-        return threads;
-    }
-
-    private void runHelper(Runnable task) {
-        threads.start("nightjar-log-helper", task);
-    }
-
-    private Opened open(FileSystem files) throws IOException {
-        List<LogEntry> configurations = new ArrayList<>();
-        // Changes wait until the member is known to start, so a failed start leaves the disk untouched.
+    private LoadedLog open(FileSystem files) throws IOException {
         FileSystem gated = new ForwardingFileSystem(files) {
             @Override
             protected void beforeChange(Path path) throws IOException {
-                awaitAllowed();
+                awaitWritesAllowed();
             }
         };
+        LogOptions options = new LogOptions(
+                config.limits().segmentBytes(),
+                config.fsync(),
+                config.environment().nanoClock(),
+                config.environment().logObserver(),
+                this::runInBackground);
+        List<LogEntry> configurations = new ArrayList<>();
         SegmentedLog log = SegmentedLog.open(
-                gated,
-                config.logDirectory(),
-                new LogOptions(
-                        config.limits().segmentBytes(),
-                        config.fsync(),
-                        config.environment().nanoClock(),
-                        config.environment().logObserver(),
-                        this::runHelper),
-                entry -> configurations.add(LogStorageAdapter.toEntry(entry)));
-        return new Opened(log, configurations);
+                gated, config.logDirectory(), options, entry -> configurations.add(LogStorageAdapter.toEntry(entry)));
+        return new LoadedLog(log, configurations);
     }
 
-    /** See {@link LogLoader#end}. */
+    /**
+     * Waits until the log has been read, and returns the last index in the log or the latest snapshot, or 0 if both are
+     * empty. A state machine that has applied more belongs to another log, or this log has lost its tail.
+     *
+     * @throws LogCorruptException if the log has damage that a crash cannot explain
+     */
     public long end() throws IOException {
-        return Math.max(lastIndex(), SnapshotFiles.latestIndex(config.snapshotDirectory()));
+        return Math.max(lastLogIndex(), SnapshotFiles.latestIndex(config.snapshotDirectory()));
     }
 
-    private long lastIndex() throws IOException {
-        CompletableFuture.anyOf(held, result.handle((opened, failure) -> true)).join();
+    private long lastLogIndex() throws IOException {
+        CompletableFuture.anyOf(blockedOnWrite, result.handle((_, _) -> true)).join();
         if (result.isDone()) {
-            return opened().log().lastIndex();
+            return awaitResult().log().lastIndex();
         }
         if (!Files.isDirectory(config.logDirectory())) {
             return 0;
         }
-        // Something has to be repaired first, which is not allowed yet.
-        try (SegmentedLog log = SegmentedLog.check(config.logDirectory(), repair -> {})) {
+        // The log needs a repair, which must wait. A dry run finds the index that it will end at.
+        try (SegmentedLog log = SegmentedLog.check(config.logDirectory(), _ -> {})) {
             return log.lastIndex();
         }
     }
 
-    /**
-     * The open log, which is the caller's from now on; waits until it has been read, and changed where it had to be.
-     *
-     * @throws IOException if it cannot be opened
-     */
-    Opened finish() throws IOException {
-        finished = true;
-        allowed.complete(null);
-        return opened();
+    /** Allows writes, and waits until the log is open. */
+    LoadedLog finish() throws IOException {
+        writesAllowed.complete(null);
+        return awaitResult();
     }
 
-    private Opened opened() throws IOException {
+    private LoadedLog awaitResult() throws IOException {
         try {
             return result.join();
         } catch (CompletionException e) {
@@ -164,21 +160,31 @@ public final class LogLoader implements AutoCloseable {
         }
     }
 
+    /** Makes the caller responsible for closing the log and joining the threads. */
+    void transferOwnership() {
+        ownsLog = false;
+    }
+
+    /** Closes the log. Does nothing once a member has been started with it. */
     @Override
     public void close() {
-        if (finished) {
+        if (!ownsLog) {
             return;
         }
-        finished = true;
-        allowed.completeExceptionally(new IOException("the member does not start"));
-        Opened opened = result.exceptionally(failure -> null).join();
-        if (opened != null) {
-            try {
-                opened.log().close();
-            } catch (IOException e) {
-                LOG.warn("could not close the consensus log", e);
-            }
+        ownsLog = false;
+        writesAllowed.completeExceptionally(new IOException("startup was aborted"));
+        LoadedLog loaded = result.exceptionally(_ -> null).join();
+        if (loaded != null) {
+            closeQuietly(loaded.log());
         }
         threads.join();
+    }
+
+    static void closeQuietly(SegmentedLog log) {
+        try {
+            log.close();
+        } catch (IOException e) {
+            LOG.warn("failed to close the Raft log", e);
+        }
     }
 }

@@ -4,7 +4,14 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import com.alipay.sofa.jraft.Closure;
+import com.alipay.sofa.jraft.Status;
+import com.alipay.sofa.jraft.error.RaftError;
+import dev.nightjar.consensus.Proposal;
+import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Limits the number and size of proposals that are not yet applied or failed, so that JRaft's queues never fill.
@@ -34,6 +41,12 @@ final class ProposalWindow {
         return true;
     }
 
+    /** Reserves capacity for a proposal, and returns the closure to pass to JRaft, or null if the window is full. */
+    @Nullable
+    Permit tryAcquire(Proposal proposal, int size) {
+        return tryAcquire(size) ? new Permit(proposal, size) : null;
+    }
+
     synchronized void release(int size) {
         count--;
         bytes -= size;
@@ -48,5 +61,56 @@ final class ProposalWindow {
             wait(timeout.toMillis() / 10);
         }
         return count == 0;
+    }
+
+    /**
+     * Maps a JRaft status to the outcome of a proposal. JRaft uses {@code EPERM} both before appending and for pending
+     * entries when it steps down, so only the message distinguishes them. Anything uncertain counts as an unknown
+     * outcome.
+     */
+    private static ProposalFailure failureOf(Status status) {
+        String message = String.valueOf(status.getErrorMsg());
+        return switch (RaftError.forNumber(status.getCode())) {
+            case EBUSY ->
+                message.startsWith("Is transferring leadership")
+                        ? ProposalFailure.NOT_LEADER
+                        : ProposalFailure.OVERLOADED;
+            case EPERM ->
+                message.startsWith("Is not leader") || message.startsWith("expected_term=")
+                        ? ProposalFailure.NOT_LEADER
+                        : ProposalFailure.LEADERSHIP_LOST;
+            case ENODESHUTDOWN, EHOSTDOWN, ESTATEMACHINE, EIO, ESTOP -> ProposalFailure.STOPPED;
+            default -> ProposalFailure.LEADERSHIP_LOST;
+        };
+    }
+
+    /**
+     * Accompanies a proposal through JRaft. Its capacity is released once: by {@link #deliver} when the entry is
+     * applied, or by {@link #run} when JRaft fails it.
+     */
+    final class Permit implements Closure {
+        private final Proposal proposal;
+        private final int size;
+        private final AtomicBoolean released = new AtomicBoolean();
+
+        private Permit(Proposal proposal, int size) {
+            this.proposal = proposal;
+            this.size = size;
+        }
+
+        Proposal deliver() {
+            if (released.compareAndSet(false, true)) {
+                release(size);
+            }
+            return proposal;
+        }
+
+        @Override
+        public void run(Status status) {
+            if (released.compareAndSet(false, true)) {
+                release(size);
+                proposal.failed(failureOf(status));
+            }
+        }
     }
 }

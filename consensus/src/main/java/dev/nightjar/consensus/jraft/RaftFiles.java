@@ -4,13 +4,27 @@
  */
 package dev.nightjar.consensus.jraft;
 
+import com.alipay.sofa.jraft.entity.EnumOutter.EntryType;
+import com.alipay.sofa.jraft.entity.LogEntry;
+import com.alipay.sofa.jraft.entity.LogId;
+import com.alipay.sofa.jraft.entity.PeerId;
+import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogCheck;
+import dev.nightjar.consensus.LogCorruptException;
+import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.StateMachine;
+import dev.nightjar.consensus.jraft.rpc.PeerIds;
+import dev.nightjar.consensus.jraft.storage.LogStorageAdapter;
+import dev.nightjar.consensus.jraft.storage.SnapshotDirectory;
+import dev.nightjar.consensus.jraft.storage.SnapshotFiles;
+import dev.nightjar.consensus.jraft.storage.VoteStorage;
+import dev.nightjar.consensus.log.LogOptions;
+import dev.nightjar.consensus.log.LogRecord;
 import dev.nightjar.consensus.log.SegmentedLog;
-import dev.nightjar.consensus.log.StateFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -34,29 +48,111 @@ public final class RaftFiles {
         void save(Path directory) throws IOException;
     }
 
+    /**
+     * Creates the files of a member of a new cluster: a snapshot of {@code state} at {@link #BOOTSTRAP_INDEX}, and an
+     * empty log that starts after it. Members that join later receive the initial state as a snapshot. All initial
+     * members must be bootstrapped with the same state and voters.
+     */
     public static void bootstrap(ConsensusConfig config, InitialState state) throws IOException {
-        Founding.found(config, state);
+        Path snapshot = SnapshotFiles.path(config.snapshotDirectory(), BOOTSTRAP_INDEX);
+        OwnerOnlyFiles.createDirectories(snapshot);
+        state.save(snapshot);
+        SnapshotMeta.Builder meta =
+                SnapshotMeta.newBuilder().setLastIncludedIndex(BOOTSTRAP_INDEX).setLastIncludedTerm(BOOTSTRAP_TERM);
+        config.initialVoters()
+                .forEach(voter -> meta.addPeers(PeerIds.peerOf(voter).toString()));
+        SnapshotDirectory.writeInitialMetadata(snapshot, meta.build());
+
+        if (!openVote(config).setTermAndVotedFor(BOOTSTRAP_TERM, PeerId.emptyPeer())) {
+            throw new IOException("cannot write the vote file in " + config.snapshotDirectory());
+        }
+        try (SegmentedLog log = openLog(config)) {
+            log.reset(BOOTSTRAP_INDEX + 1);
+        }
+        FileSystem.real().syncDirectory(config.logDirectory());
+        FileSystem.real().syncDirectory(config.snapshotDirectory());
     }
 
+    /**
+     * Makes a member the only voter of its cluster by appending a configuration entry, like etcd's
+     * {@code --force-new-cluster}. On its next start it elects itself and commits its entire log. The other members
+     * must never be started again, because they could form a quorum without it.
+     *
+     * @param commands appended before the configuration entry, so that a crash cannot leave the member alone without
+     *     them
+     */
     public static void forceNewCluster(ConsensusConfig config, List<ByteBuffer> commands) throws IOException {
-        LastMember.make(config, commands);
+        VoteStorage vote = openVote(config);
+        try (SegmentedLog log = openLog(config)) {
+            vote.check(log);
+            SnapshotFiles.check(config.snapshotDirectory(), log.firstIndex());
+            long snapshotIndex = SnapshotFiles.latestIndex(config.snapshotDirectory());
+            if (log.lastIndex() < snapshotIndex) {
+                log.reset(snapshotIndex + 1); // the member stopped while installing a snapshot
+            }
+            long term = vote.getTerm();
+            if (term == 0) {
+                return; // the member has never been in contact with the cluster
+            }
+            long nextIndex = log.lastIndex() + 1;
+            List<LogRecord> records = new ArrayList<>();
+            for (ByteBuffer command : commands) {
+                records.add(new LogRecord(nextIndex++, term, LogRecord.COMMAND, command));
+            }
+            LogEntry configuration = new LogEntry(EntryType.ENTRY_TYPE_CONFIGURATION);
+            configuration.setId(new LogId(nextIndex, term));
+            configuration.setPeers(List.of(PeerIds.peerOf(config.self())));
+            records.add(LogStorageAdapter.toRecord(configuration));
+            log.append(records);
+        }
     }
 
+    private static VoteStorage openVote(ConsensusConfig config) throws IOException {
+        FileSystem files = config.environment().fileSystem();
+        files.createDirectoriesDurably(config.snapshotDirectory());
+        return VoteStorage.open(files, config.snapshotDirectory(), true);
+    }
+
+    private static SegmentedLog openLog(ConsensusConfig config) throws IOException {
+        FileSystem files = config.environment().fileSystem();
+        files.createDirectoriesDurably(config.logDirectory());
+        LogOptions options = new LogOptions(
+                config.limits().segmentBytes(),
+                true,
+                config.environment().nanoClock(),
+                LogObserver.NONE,
+                Runnable::run);
+        return SegmentedLog.open(files, config.logDirectory(), options, _ -> {});
+    }
+
+    /**
+     * Returns the snapshots in a directory, which need not exist, oldest first. Each holds what the state machine
+     * saved.
+     */
     public static List<Path> listSnapshots(Path directory) throws IOException {
         return SnapshotFiles.list(directory);
     }
 
-    /** See {@link RaftFiles#checkSnapshots}. */
+    /**
+     * Checks that the latest snapshot is complete and covers all entries before the log. Modifies nothing.
+     *
+     * @param directory the snapshot directory, which need not exist
+     * @param firstIndex the log's first index, or 1 if there is no log
+     * @throws IOException naming the missing or modified file
+     */
     public static void checkSnapshots(Path directory, long firstIndex) throws IOException {
         SnapshotFiles.check(directory, firstIndex);
     }
 
-    /** See {@link RaftFiles#checkLog}. */
+    /**
+     * Checks the log, whose directory must exist, and the vote file. Modifies nothing.
+     *
+     * @throws LogCorruptException if the log has damage that a crash cannot explain
+     * @throws IOException if a file is missing or unreadable, or the vote file does not match the log
+     */
     public static LogCheck checkLog(Path logDirectory, Path snapshotDirectory) throws IOException {
+        VoteStorage vote = VoteStorage.open(new ReadOnlyFileSystem(FileSystem.real()), snapshotDirectory, false);
         List<LogCheck.Repair> repairs = new ArrayList<>();
-        FileSystem voteFiles = new ReadOnlyFileSystem(FileSystem.real());
-        VoteStorage vote =
-                VoteStorage.open(new StateFile(voteFiles, snapshotDirectory.resolve("vote"), false), failure -> {});
         try (SegmentedLog log = SegmentedLog.check(logDirectory, repairs::add)) {
             vote.check(log);
             return new LogCheck(log.firstIndex(), log.lastIndex(), List.copyOf(repairs));

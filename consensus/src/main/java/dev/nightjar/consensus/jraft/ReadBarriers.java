@@ -37,7 +37,7 @@ final class ReadBarriers {
 
     private final NodeImpl node;
     private final JraftStateMachine stateMachine;
-    private final MembersView membership;
+    private final JraftMembership membership;
     private final TaskRunner executor;
     private final BooleanSupplier stopped;
     private final Duration timeout;
@@ -50,7 +50,7 @@ final class ReadBarriers {
     ReadBarriers(
             NodeImpl node,
             JraftStateMachine stateMachine,
-            MembersView membership,
+            JraftMembership membership,
             TaskRunner executor,
             BooleanSupplier stopped,
             Duration timeout) {
@@ -64,7 +64,7 @@ final class ReadBarriers {
 
     /** Returns a barrier that covers all entries acknowledged before this call. */
     CompletableFuture<Long> next() {
-        if (membership.isSoleVoter() && stateMachine.role().leading()) {
+        if (membership.isSoleVoter() && stateMachine.role().isLeader()) {
             return CompletableFuture.completedFuture(stateMachine.appliedIndex());
         }
         CompletableFuture<Long> started;

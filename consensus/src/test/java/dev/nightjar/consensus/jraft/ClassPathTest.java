@@ -42,7 +42,7 @@ class ClassPathTest {
     void only_the_adapter_depends_on_jraft() {
         noClasses()
                 .that()
-                .resideOutsideOfPackage("dev.nightjar.consensus.jraft")
+                .resideOutsideOfPackage("dev.nightjar.consensus.jraft..")
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("com.alipay..", "com.google.protobuf..", "com.lmax..")

@@ -13,6 +13,8 @@ import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
+import dev.nightjar.consensus.jraft.rpc.PeerIds;
+import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;

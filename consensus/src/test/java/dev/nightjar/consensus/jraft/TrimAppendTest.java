@@ -39,7 +39,7 @@ class TrimAppendTest {
     }
 
     private static AppendEntriesRequest trimmed(long snapshotIndex) {
-        return SnapshotMemory.withoutKnown(REQUEST, new LogId(snapshotIndex, 2));
+        return JraftNode.trimToSnapshot(REQUEST, new LogId(snapshotIndex, 2));
     }
 
     @Test

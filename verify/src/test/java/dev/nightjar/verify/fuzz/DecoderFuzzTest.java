@@ -52,7 +52,7 @@ class DecoderFuzzTest {
 
     @Test
     void peer() throws IOException {
-        fuzz("peer", "dev.nightjar.consensus.jraft.PeerMessages");
+        fuzz("peer", "dev.nightjar.consensus.jraft.rpc.PeerMessages");
     }
 
     private static void fuzz(String target, String decoder) throws IOException {

@@ -1,0 +1,146 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.consensus.jraft.rpc;
+
+import com.alipay.sofa.jraft.entity.EnumOutter.EntryType;
+import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import dev.nightjar.consensus.MemberId;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
+
+/**
+ * Notifies followers when the commit index advances. JRaft sends it only with the next entries or heartbeat, which
+ * would delay writes and watch events on followers. Thread-safe.
+ *
+ * <p>A notification is an AppendEntries request without entries, on the same ordered channel as the entries. A follower
+ * that has acknowledged an entry of the leader's term has no conflicting entries left, so its notifications may cover
+ * entries still in flight: a distant follower need not wait for its own acknowledgement to reach the leader. For other
+ * followers, they cover only acknowledged entries.
+ */
+final class CommitNotifier {
+    private final BiConsumer<MemberId, AppendEntriesRequest> sender;
+    private final Runnable heartbeatRound;
+    private final Map<MemberId, Follower> followers = new ConcurrentHashMap<>();
+    private volatile Committed committed = new Committed(0, 0);
+
+    /** The commit index of the leader of {@code term}. */
+    private record Committed(long term, long index) {}
+
+    /**
+     * @param sender sends a notification to a follower; delivery is best-effort
+     * @param heartbeatRound sends a round of heartbeats, for internal entries, which {@link #committed} does not report
+     */
+    CommitNotifier(BiConsumer<MemberId, AppendEntriesRequest> sender, Runnable heartbeatRound) {
+        this.sender = sender;
+        this.heartbeatRound = heartbeatRound;
+    }
+
+    /** Called after entries have been sent to a follower. */
+    void onSent(MemberId follower, AppendEntriesRequest entries) {
+        followers.computeIfAbsent(follower, Follower::new).onSent(entries);
+    }
+
+    /** Returns whether at most one request with entries is in flight to a follower. */
+    boolean isKeepingUp(MemberId follower) {
+        Follower state = followers.get(follower);
+        return state != null && state.isKeepingUp();
+    }
+
+    /** Called after JRaft has processed the response to a request with entries, or its failure. */
+    void onResponse(MemberId follower, AppendEntriesRequest entries, boolean accepted) {
+        followers.computeIfAbsent(follower, Follower::new).onResponse(entries, accepted);
+        if (accepted && lastOf(entries).getType() != EntryType.ENTRY_TYPE_DATA) {
+            heartbeatRound.run();
+        }
+    }
+
+    /** Called on the leader's apply thread when the commands up to {@code index} are committed. */
+    void committed(long term, long index) {
+        committed = new Committed(term, index);
+        followers.values().forEach(Follower::maybeNotify);
+    }
+
+    private static EntryMeta lastOf(AppendEntriesRequest entries) {
+        return entries.getEntries(entries.getEntriesCount() - 1);
+    }
+
+    /** The notification state of one follower. Guarded by its own monitor. */
+    private final class Follower {
+        private final MemberId id;
+
+        private int inFlight;
+
+        /** The last notification or the template for the next; it ends at the last entry that it may cover. */
+        private AppendEntriesRequest template = AppendEntriesRequest.getDefaultInstance();
+
+        /** Whether the last response acknowledged an entry of the term of {@link #template}. */
+        private boolean matched;
+
+        Follower(MemberId id) {
+            this.id = id;
+        }
+
+        void onSent(AppendEntriesRequest entries) {
+            synchronized (this) {
+                inFlight++;
+                matched &= entries.getTerm() == template.getTerm();
+                if (matched) {
+                    extendTo(entries);
+                }
+            }
+            maybeNotify(); // the commit index may have advanced since JRaft built the request
+        }
+
+        synchronized boolean isKeepingUp() {
+            return inFlight <= 1;
+        }
+
+        void onResponse(AppendEntriesRequest entries, boolean accepted) {
+            synchronized (this) {
+                inFlight--;
+                matched = accepted && lastOf(entries).getTerm() == entries.getTerm();
+                if (accepted) {
+                    extendTo(entries);
+                } else {
+                    template = AppendEntriesRequest.getDefaultInstance();
+                }
+            }
+            maybeNotify();
+        }
+
+        private void extendTo(AppendEntriesRequest entries) {
+            long last = entries.getPrevLogIndex() + entries.getEntriesCount();
+            boolean sameTerm = entries.getTerm() == template.getTerm();
+            if (sameTerm && last <= template.getPrevLogIndex()) {
+                return;
+            }
+            long notified =
+                    Math.max(sameTerm ? template.getCommittedIndex() : 0, Math.min(entries.getCommittedIndex(), last));
+            template = entries.toBuilder()
+                    .clearEntries()
+                    .clearData()
+                    .setPrevLogIndex(last)
+                    .setPrevLogTerm(lastOf(entries).getTerm())
+                    .setCommittedIndex(notified)
+                    .build();
+        }
+
+        void maybeNotify() {
+            AppendEntriesRequest notification;
+            synchronized (this) {
+                Committed latest = committed;
+                long index = Math.min(latest.index, template.getPrevLogIndex());
+                if (latest.term != template.getTerm() || index <= template.getCommittedIndex()) {
+                    return;
+                }
+                template = template.toBuilder().setCommittedIndex(index).build();
+                notification = template;
+            }
+            sender.accept(id, notification);
+        }
+    }
+}

@@ -1,0 +1,340 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.consensus.jraft.rpc;
+
+import com.alipay.sofa.jraft.Status;
+import com.alipay.sofa.jraft.error.RaftError;
+import com.alipay.sofa.jraft.rpc.Connection;
+import com.alipay.sofa.jraft.rpc.RaftServerService;
+import com.alipay.sofa.jraft.rpc.RpcContext;
+import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.ErrorResponse;
+import com.alipay.sofa.jraft.rpc.RpcRequests.GetFileRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexResponse;
+import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
+import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
+import com.alipay.sofa.jraft.storage.FileService;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
+import dev.nightjar.common.SerialExecutor;
+import dev.nightjar.common.Throttle;
+import dev.nightjar.consensus.ConsensusConfig;
+import dev.nightjar.consensus.LogObserver;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.Transport;
+import dev.nightjar.consensus.Transport.Channel;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Decodes and validates requests from peers and passes them to JRaft, replacing JRaft's RPC server. Thread-safe.
+ *
+ * <p>A peer's requests on the log channel are handled in order, and all others concurrently. Heartbeats and small
+ * appends run on the transport's thread if that cannot block; everything else runs on the executor.
+ */
+public final class RequestReceiver implements Transport.Receiver {
+    private static final Logger LOG = LoggerFactory.getLogger(RequestReceiver.class);
+
+    /** Twice the number of messages that {@link SendWindow} allows in flight. */
+    public static final int MAX_LOG_REQUESTS = 512;
+
+    /**
+     * Senders are hashed onto a fixed number of queues, because a client of the peer port can claim any number of
+     * member IDs.
+     */
+    private static final int LOG_QUEUES = 64;
+
+    /** The limit on concurrent requests on the other channels. A seven-member cluster needs a few dozen. */
+    static final int MAX_OTHER_REQUESTS = 256;
+
+    /** Requests up to this size are handled in a fraction of a millisecond, so they may run on an event loop. */
+    public static final int MAX_INLINE_BYTES = 64 << 10;
+
+    private final Executor executor;
+    private final Predicate<Message> eligibility;
+    private final Predicate<Message> appliedStateGuard;
+    private final LongSupplier nanoClock;
+    private final LongSupplier committedIndex;
+    private final LogObserver observer;
+    private final ApplyBacklog backlog;
+    private final List<SerialExecutor> logQueues;
+    private final Semaphore otherPermits = new Semaphore(MAX_OTHER_REQUESTS);
+    private final AtomicLong malformedRequests = new AtomicLong();
+    private final AtomicLong failedRequests = new AtomicLong();
+    /** Guarded by itself, as is {@link #chunkStartNanos}. */
+    private final Throttle snapshotThrottle;
+
+    private long chunkStartNanos;
+    private volatile @Nullable RaftServerService service;
+    private volatile InlineDispatcher inlineDispatcher = (_, _) -> false;
+    private volatile Consumer<MemberId> exitListener = _ -> {};
+
+    /** Runs a request handler on the transport's thread if that cannot block. */
+    public interface InlineDispatcher {
+        /** Returns false, without running the handler, if it must run on another thread. */
+        boolean tryRunInline(MemberId from, Runnable request);
+    }
+
+    /**
+     * @param appliedIndex returns JRaft's applied index, which includes internal entries
+     * @param committedIndex returns the commit index, which shows whether clients are writing
+     * @param eligibility rejects requests that would make an ineligible member the leader
+     * @param appliedStateGuard rejects requests that conflict with the applied state
+     */
+    public RequestReceiver(
+            ConsensusConfig config,
+            Executor executor,
+            LongSupplier appliedIndex,
+            LongSupplier committedIndex,
+            Predicate<Message> eligibility,
+            Predicate<Message> appliedStateGuard) {
+        this.executor = executor;
+        this.committedIndex = committedIndex;
+        this.eligibility = eligibility;
+        this.appliedStateGuard = appliedStateGuard;
+        this.observer = config.environment().logObserver();
+        this.nanoClock = config.environment().nanoClock();
+        this.backlog = new ApplyBacklog(config.limits().backlogBytes(), appliedIndex);
+        this.snapshotThrottle = new Throttle(1, config.timing().maxThrottleDelay());
+        this.chunkStartNanos = nanoClock.getAsLong();
+        this.logQueues = Stream.generate(() -> new SerialExecutor(executor, MAX_LOG_REQUESTS))
+                .limit(LOG_QUEUES)
+                .toList();
+    }
+
+    /** Starts accepting requests. Earlier ones are rejected. */
+    public void open(
+            RaftServerService newService, InlineDispatcher newInlineDispatcher, Consumer<MemberId> newExitListener) {
+        inlineDispatcher = newInlineDispatcher;
+        exitListener = newExitListener;
+        service = newService;
+    }
+
+    /** Rejects all further requests. */
+    public void close() {
+        service = null;
+    }
+
+    @Override
+    public void onPeerExit(MemberId member) {
+        if (service != null) {
+            exitListener.accept(member);
+        }
+    }
+
+    @Override
+    public CompletableFuture<ByteBuffer> receive(MemberId from, Channel channel, ByteBuffer request) {
+        ResponseContext context = new ResponseContext();
+        RaftServerService current = service;
+        if (current == null) {
+            context.reject(RaftError.EHOSTDOWN, "not running");
+            return context.response;
+        }
+        try {
+            switch (channel) {
+                case LOG -> {
+                    SerialExecutor queue = logQueues.get(Math.floorMod(from.hashCode(), LOG_QUEUES));
+                    Runnable task = () -> handle(current, from, request, context);
+                    if (request.remaining() > MAX_INLINE_BYTES
+                            || !queue.tryRunInline(() -> inlineDispatcher.tryRunInline(from, task))) {
+                        queue.execute(task);
+                    }
+                }
+                case CONTROL, FILES -> {
+                    if (!otherPermits.tryAcquire()) {
+                        throw new RejectedExecutionException("more than " + MAX_OTHER_REQUESTS + " requests");
+                    }
+                    var _ = context.response.whenComplete((_, _) -> otherPermits.release());
+                    Runnable task = () -> handle(current, from, request, context);
+                    boolean isHeartbeat = PeerMessages.isAppend(request) && request.remaining() <= MAX_INLINE_BYTES;
+                    if (!isHeartbeat || !inlineDispatcher.tryRunInline(from, task)) {
+                        executor.execute(task);
+                    }
+                }
+            }
+        } catch (RejectedExecutionException e) {
+            context.reject(RaftError.EBUSY, "busy");
+        }
+        return context.response;
+    }
+
+    private void handle(RaftServerService current, MemberId from, ByteBuffer request, ResponseContext context) {
+        try {
+            Message response = dispatch(current, from, PeerMessages.decode(request), context);
+            if (response != null) {
+                context.sendResponse(response);
+            }
+        } catch (InvalidProtocolBufferException e) {
+            if (shouldLog(malformedRequests)) {
+                LOG.warn("malformed request from member {} ({} so far)", from, malformedRequests, e);
+            }
+            context.reject(RaftError.EREQUEST, "bad request");
+        } catch (RuntimeException | Error e) {
+            if (service == null) {
+                LOG.debug("request from member {} failed during shutdown", from, e);
+            } else if (shouldLog(failedRequests)) {
+                LOG.error("failed to handle a request from member {} ({} so far)", from, failedRequests, e);
+            }
+            context.reject(RaftError.EINTERNAL, "internal error");
+        }
+    }
+
+    /**
+     * Counts an event that peers can trigger at will, and returns true for the 1st, 2nd, 4th, 8th occurrence and so on.
+     */
+    private static boolean shouldLog(AtomicLong count) {
+        return Long.bitCount(count.incrementAndGet()) == 1;
+    }
+
+    /** Returns the response, or null if it is sent asynchronously. */
+    private @Nullable Message dispatch(
+            RaftServerService service, MemberId from, Message message, ResponseContext context) {
+        if (!eligibility.test(message)) {
+            return errorResponse(RaftError.EBUSY, "this member is not eligible to lead");
+        }
+        if (!appliedStateGuard.test(message)) {
+            return errorResponse(RaftError.EHOSTDOWN, "the request conflicts with the applied state");
+        }
+        RpcRequestClosure done = new RpcRequestClosure(context);
+        return switch (message) {
+            case AppendEntriesRequest request -> {
+                checkSender(from, request.getServerId());
+                yield append(service, request, done);
+            }
+            case RequestVoteRequest request -> {
+                checkSender(from, request.getServerId());
+                yield request.getPreVote()
+                        ? service.handlePreVoteRequest(request)
+                        : service.handleRequestVoteRequest(request);
+            }
+            case TimeoutNowRequest request -> {
+                checkSender(from, request.getServerId());
+                yield service.handleTimeoutNowRequest(request, done);
+            }
+            case ReadIndexRequest request -> {
+                checkSender(from, request.getServerId());
+                service.handleReadIndexRequest(request, new ReadIndexResponder(done));
+                yield null;
+            }
+            case InstallSnapshotRequest request -> {
+                checkSender(from, request.getServerId());
+                PeerMessages.observeSnapshotResponse(context.response, observer.snapshotFrom(from));
+                yield service.handleInstallSnapshot(request, done);
+            }
+            case GetFileRequest request -> {
+                throttleSnapshotChunk();
+                yield FileService.getInstance().handleGetFile(capToChunk(request), done);
+            }
+            default -> throw new IllegalArgumentException("not a request: " + message.getClass());
+        };
+    }
+
+    private @Nullable Message append(RaftServerService service, AppendEntriesRequest request, RpcRequestClosure done) {
+        if (!backlog.admit(request)) {
+            return errorResponse(RaftError.EBUSY, "the apply backlog is full");
+        }
+        Message response = service.handleAppendEntriesRequest(request, done);
+        if (response == null) { // accepted; JRaft responds once the entries are durable
+            backlog.add(request);
+        }
+        return response;
+    }
+
+    /**
+     * Delays a snapshot chunk by up to the duration of the previous one, to leave disk bandwidth and CPU time to client
+     * writes. There is no delay while nothing is being committed, because the quorum may be waiting for this follower.
+     * Concurrent transfers share the throttle, and so are each delayed less.
+     */
+    private void throttleSnapshotChunk() {
+        long delayNanos;
+        synchronized (snapshotThrottle) {
+            long now = nanoClock.getAsLong();
+            snapshotThrottle.record(Math.max(0, now - chunkStartNanos), committedIndex.getAsLong(), now);
+            delayNanos = snapshotThrottle.remainingNanos(now);
+            chunkStartNanos = now + delayNanos;
+        }
+        LockSupport.parkNanos(delayNanos);
+    }
+
+    private static Message errorResponse(RaftError error, String reason) {
+        return ErrorResponse.newBuilder()
+                .setErrorCode(error.getNumber())
+                .setErrorMsg(reason)
+                .build();
+    }
+
+    /** Caps a request at one chunk. */
+    private static GetFileRequest capToChunk(GetFileRequest request) {
+        return request.getCount() <= PeerMessages.MAX_CHUNK_BYTES
+                ? request
+                : request.toBuilder().setCount(PeerMessages.MAX_CHUNK_BYTES).build();
+    }
+
+    /** Checks that the ID in the request is the one that the transport verified. */
+    private static void checkSender(MemberId from, String peer) {
+        if (!PeerIds.peerOf(from).toString().equals(peer)) {
+            throw new IllegalArgumentException("member " + from + " claims to be " + peer);
+        }
+    }
+
+    /** Forwards JRaft's ReadIndex result to the requester. */
+    private static final class ReadIndexResponder extends RpcResponseClosureAdapter<ReadIndexResponse> {
+        private final RpcRequestClosure done;
+
+        ReadIndexResponder(RpcRequestClosure done) {
+            this.done = done;
+        }
+
+        @Override
+        public void run(Status status) {
+            if (getResponse() != null) {
+                done.sendResponse(getResponse());
+            } else {
+                done.run(status);
+            }
+        }
+    }
+
+    /** Completes a future with JRaft's encoded response. */
+    private static final class ResponseContext implements RpcContext {
+        private final CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
+
+        @Override
+        public void sendResponse(Object message) {
+            response.complete(PeerMessages.encode((Message) message));
+        }
+
+        void reject(RaftError error, String reason) {
+            sendResponse(errorResponse(error, reason));
+        }
+
+        @Override
+        public @Nullable Connection getConnection() {
+            return null;
+        }
+
+        @Override
+        public String getRemoteAddress() {
+            return "member";
+        }
+    }
+}

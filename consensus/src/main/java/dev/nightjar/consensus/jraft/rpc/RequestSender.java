@@ -1,0 +1,295 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.consensus.jraft.rpc;
+
+import com.alipay.sofa.jraft.error.RemotingException;
+import com.alipay.sofa.jraft.option.RaftOptions;
+import com.alipay.sofa.jraft.rpc.InvokeCallback;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
+import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
+import dev.nightjar.common.SerialExecutor;
+import dev.nightjar.consensus.ConsensusConfig;
+import dev.nightjar.consensus.LogObserver;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.Transport;
+import dev.nightjar.consensus.Transport.Channel;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends JRaft's requests through the {@link Transport}, and tracks each follower's progress from the responses.
+ * Thread-safe.
+ *
+ * <p>Callbacks run on the executor that JRaft specifies, except that cheap ones run on the transport's thread.
+ *
+ * <p>If JRaft processes a rejected append after it has started sending a snapshot, it abandons the snapshot and never
+ * sends another. Such a rejection is reported as an RPC error instead, after which JRaft probes again.
+ */
+public final class RequestSender {
+    private static final Logger LOG = LoggerFactory.getLogger(RequestSender.class);
+
+    private final Predicate<Message> filter;
+    private final BooleanSupplier closed;
+    private final Executor inlineExecutor;
+    private final LogObserver observer;
+    private final LongSupplier nanoClock;
+    private final SendWindow sendWindow;
+    private final CommitNotifier commitNotifier;
+    private final HeartbeatMonitor heartbeats;
+    private final Map<MemberId, Long> lastLogIndexes = new ConcurrentHashMap<>();
+    private final Map<MemberId, Call> snapshotsInFlight = new ConcurrentHashMap<>();
+    private volatile Transport transport;
+
+    /**
+     * @param filter selects the requests that may be sent; others fail as if the peer were unreachable
+     * @param closed returns whether the member's threads have stopped, after which responses are dropped
+     * @param inlineExecutor runs a callback on the calling thread
+     * @param heartbeatRound sends a heartbeat to every follower
+     */
+    public RequestSender(
+            ConsensusConfig config,
+            Transport transport,
+            Predicate<Message> filter,
+            BooleanSupplier closed,
+            Executor inlineExecutor,
+            Runnable heartbeatRound) {
+        this.transport = transport;
+        this.filter = filter;
+        this.closed = closed;
+        this.inlineExecutor = inlineExecutor;
+        observer = config.environment().logObserver();
+        nanoClock = config.environment().nanoClock();
+        Duration electionTimeout = config.timing().election();
+        sendWindow = new SendWindow(config.limits().backlogBytes(), electionTimeout);
+        heartbeats = new HeartbeatMonitor(config.timing().heartbeat().toNanos(), nanoClock, observer);
+        commitNotifier = new CommitNotifier(
+                (follower, notification) -> {
+                    var _ = PeerMessages.send(transport, follower, Channel.LOG, notification, electionTimeout);
+                },
+                heartbeatRound);
+    }
+
+    /** Returns the options through which this sender limits JRaft's replicators. The node must use this instance. */
+    public RaftOptions raftOptions() {
+        return sendWindow;
+    }
+
+    /** Returns the last log index that a follower has reported, or 0. */
+    public long lastLogIndex(MemberId follower) {
+        return lastLogIndexes.getOrDefault(follower, 0L);
+    }
+
+    /** Notifies the followers that the commands up to {@code index} are committed. */
+    public void onCommit(long term, long index) {
+        commitNotifier.committed(term, index);
+    }
+
+    /** Fails all further requests. */
+    void shutdown() {
+        transport = Transport.none();
+    }
+
+    void invoke(MemberId target, Message request, InvokeCallback callback, long timeoutMillis) {
+        Call call = new Call(target, request, callback);
+        CompletableFuture<ByteBuffer> response = filter.test(request)
+                ? PeerMessages.send(
+                        transport, target, PeerMessages.channelOf(request), request, Duration.ofMillis(timeoutMillis))
+                : CompletableFuture.failedFuture(new RemotingException("this member is not eligible to lead"));
+        if (request instanceof InstallSnapshotRequest) {
+            PeerMessages.observeSnapshotResponse(response, observer.snapshotTo(target));
+        } else if (request instanceof AppendEntriesRequest append && append.getEntriesCount() > 0) {
+            commitNotifier.onSent(target, append); // after the send, so that no notification overtakes the entries
+        }
+        var _ = response.whenComplete(call::onResponse);
+        call.sendingThread = null;
+    }
+
+    private static @Nullable Message decodeOrNull(ByteBuffer bytes) {
+        try {
+            return PeerMessages.decode(bytes);
+        } catch (InvalidProtocolBufferException e) {
+            LOG.warn("malformed response from a peer", e);
+            return null;
+        }
+    }
+
+    private static boolean isSuccessfulAppend(@Nullable Message response) {
+        return response instanceof AppendEntriesResponse append && append.getSuccess();
+    }
+
+    private static RemotingException toRemotingException(@Nullable Throwable failure) {
+        if (failure == null) {
+            return new RemotingException("bad response");
+        }
+        Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+        return new RemotingException(String.valueOf(cause), cause);
+    }
+
+    private static void execute(Executor executor, Runnable task) {
+        try {
+            executor.execute(task);
+        } catch (RejectedExecutionException e) {
+            LOG.debug("dropped a response during shutdown", e);
+        }
+    }
+
+    /** A request in flight. */
+    private final class Call {
+        private final MemberId target;
+        private final Message request;
+        private final InvokeCallback callback;
+        private final long sentNanos = nanoClock.getAsLong();
+
+        /** Set until {@link #invoke} returns. That thread holds JRaft locks, so it must not run the callback. */
+        private volatile @Nullable Thread sendingThread = Thread.currentThread();
+
+        Call(MemberId target, Message request, InvokeCallback callback) {
+            this.target = target;
+            this.request = request;
+            this.callback = callback;
+            if (request instanceof AppendEntriesRequest append) {
+                if (append.getEntriesCount() > 0) {
+                    sendWindow.onSend(target, append.getData().size());
+                } else {
+                    heartbeats.onSend(target, append.getTerm());
+                }
+            } else if (request instanceof InstallSnapshotRequest) {
+                snapshotsInFlight.put(target, this);
+            }
+        }
+
+        void onResponse(@Nullable ByteBuffer bytes, @Nullable Throwable failure) {
+            if (closed.getAsBoolean()) {
+                return; // a late response must not start a new thread
+            }
+            Executor executor = Objects.requireNonNull(callback.executor());
+            if (bytes == null) {
+                execute(executor, () -> complete(null, failure));
+                return;
+            }
+            Message response = decodeOrNull(bytes);
+            Runnable completion = () -> complete(response, null);
+            boolean ranInline = canCompleteInline(response)
+                    && executor instanceof SerialExecutor serial
+                    && serial.tryRunInline(() -> {
+                        inlineExecutor.execute(completion);
+                        return true;
+                    });
+            if (!ranInline) {
+                execute(executor, completion);
+            }
+        }
+
+        /**
+         * Returns whether JRaft handles a response without disk I/O. It reads the log after a probe or for a lagging
+         * follower, and a rejection may make it persist a new term.
+         */
+        private boolean canCompleteInline(@Nullable Message response) {
+            return sendingThread != Thread.currentThread()
+                    && isSuccessfulAppend(response)
+                    && !PeerMessages.isProbe(request)
+                    && commitNotifier.isKeepingUp(target);
+        }
+
+        private void complete(@Nullable Message response, @Nullable Throwable failure) {
+            if (request instanceof AppendEntriesRequest append && append.getEntriesCount() > 0) {
+                boolean accepted = isSuccessfulAppend(response);
+                long latencyNanos = nanoClock.getAsLong() - sentNanos;
+                sendWindow.onResponse(
+                        target, append.getData().size(), accepted, latencyNanos, () -> runCallback(response, failure));
+                commitNotifier.onResponse(target, append, accepted);
+                return;
+            }
+            if (request instanceof AppendEntriesRequest) {
+                heartbeats.onResponse(target); // before the callback, which may send the next heartbeat
+            }
+            runCallback(response, failure);
+            snapshotsInFlight.remove(target, this);
+        }
+
+        private void runCallback(@Nullable Message response, @Nullable Throwable failure) {
+            if (response == null) {
+                callback.complete(null, toRemotingException(failure));
+            } else if (isRejectionDuringSnapshot(response)) {
+                callback.complete(null, new RemotingException("a snapshot transfer is in progress"));
+            } else {
+                recordLastLogIndex(response);
+                callback.complete(response, null);
+            }
+        }
+
+        private boolean isRejectionDuringSnapshot(Message response) {
+            return request instanceof AppendEntriesRequest append
+                    && (append.getEntriesCount() > 0 || PeerMessages.isProbe(request))
+                    && response instanceof AppendEntriesResponse result
+                    && !result.getSuccess()
+                    && result.getTerm() <= append.getTerm()
+                    && snapshotsInFlight.containsKey(target);
+        }
+
+        private void recordLastLogIndex(Message response) {
+            if (request instanceof AppendEntriesRequest append
+                    && response instanceof AppendEntriesResponse result
+                    && result.getSuccess()) {
+                long index = append.getEntriesCount() > 0
+                        ? append.getPrevLogIndex() + append.getEntriesCount()
+                        : result.getLastLogIndex();
+                if (index > 0) {
+                    lastLogIndexes.put(target, index);
+                }
+            }
+        }
+    }
+
+    /**
+     * Reports heartbeats that the leader sends late. JRaft keeps one heartbeat in flight per follower, so the next is
+     * due one interval after the last was sent, or on its response if that comes later. Thread-safe.
+     */
+    static final class HeartbeatMonitor {
+        private final long intervalNanos;
+        private final LongSupplier nanoClock;
+        private final LogObserver observer;
+        private final Map<MemberId, Deadline> deadlines = new ConcurrentHashMap<>();
+
+        private record Deadline(long term, long nanos) {}
+
+        HeartbeatMonitor(long intervalNanos, LongSupplier nanoClock, LogObserver observer) {
+            this.intervalNanos = intervalNanos;
+            this.nanoClock = nanoClock;
+            this.observer = observer;
+        }
+
+        void onSend(MemberId follower, long term) {
+            long now = nanoClock.getAsLong();
+            Deadline deadline = deadlines.put(follower, new Deadline(term, now + intervalNanos));
+            if (deadline != null && deadline.term == term && now - deadline.nanos > intervalNanos) {
+                observer.heartbeatLate(follower, now - deadline.nanos);
+            }
+        }
+
+        /** Called on a response or a failure. */
+        void onResponse(MemberId follower) {
+            long now = nanoClock.getAsLong();
+            deadlines.computeIfPresent(
+                    follower, (_, deadline) -> now - deadline.nanos > 0 ? new Deadline(deadline.term, now) : deadline);
+        }
+    }
+}

@@ -1,0 +1,172 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.consensus.jraft.storage;
+
+import com.alipay.sofa.jraft.entity.LocalFileMetaOutter.LocalFileMeta;
+import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
+import com.alipay.sofa.jraft.option.RaftOptions;
+import com.alipay.sofa.jraft.storage.snapshot.Snapshot;
+import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotMetaTable;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnknownFieldSet;
+import dev.nightjar.consensus.LostStateException;
+import dev.nightjar.consensus.jraft.rpc.PeerMessages;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.List;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import java.util.zip.CRC32C;
+
+/**
+ * Writes and verifies the per-file metadata of Raft snapshots.
+ *
+ * <p>The latest snapshot is verified before JRaft starts, because JRaft silently ignores a snapshot that it cannot read
+ * and notices a missing file only when sending it. File contents are verified by the state machine.
+ */
+public final class SnapshotFiles {
+    /** An additional field in JRaft's {@code LocalFileMeta}. JRaft preserves unknown fields. */
+    private static final int CHECKSUM_FIELD = 100;
+
+    private SnapshotFiles() {}
+
+    /**
+     * Returns the metadata of a snapshot file:
+     *
+     * <ul>
+     *   <li>its size;
+     *   <li>for a multi-chunk file, a content tag that lets a follower resume its download in a later snapshot.
+     *       Snapshots share files through hard links, so the inode and modification time suffice;
+     *   <li>a checksum of the snapshot's index, term and configuration, for which JRaft has no field.
+     * </ul>
+     */
+    static LocalFileMeta describe(Path file, SnapshotMeta snapshot) throws IOException {
+        BasicFileAttributes actual = Files.readAttributes(file, BasicFileAttributes.class);
+        ByteBuffer size = ByteBuffer.allocate(Long.BYTES).putLong(0, actual.size());
+        LocalFileMeta.Builder meta = LocalFileMeta.newBuilder().setUserMeta(ByteString.copyFrom(size));
+        if (actual.size() > PeerMessages.MAX_CHUNK_BYTES && actual.fileKey() != null) {
+            meta.setChecksum(actual.fileKey() + " " + actual.lastModifiedTime().to(TimeUnit.NANOSECONDS));
+        }
+        UnknownFieldSet.Builder extraFields =
+                UnknownFieldSet.newBuilder().mergeVarintField(CHECKSUM_FIELD, checksum(snapshot));
+        return meta.setUnknownFields(extraFields.build()).build();
+    }
+
+    /**
+     * Returns whether the index, term and configuration match their checksum. Snapshots from older versions have none
+     * and always match.
+     */
+    static boolean matchesChecksum(LocalSnapshotMetaTable table) {
+        int actual = checksum(table.getMeta());
+        return table.listFiles().stream()
+                .flatMap(name ->
+                        table.getFileMeta(name).getUnknownFields().getField(CHECKSUM_FIELD).getVarintList().stream())
+                .allMatch(recorded -> recorded == actual);
+    }
+
+    private static int checksum(SnapshotMeta snapshot) {
+        CRC32C crc = new CRC32C();
+        crc.update(snapshot.toByteArray());
+        return (int) crc.getValue();
+    }
+
+    /** Returns the recorded size of a file, or -1 if there is none. */
+    static long sizeOf(LocalFileMeta meta) {
+        ByteString recorded = meta.getUserMeta();
+        return recorded.size() == Long.BYTES ? recorded.asReadOnlyByteBuffer().getLong() : -1;
+    }
+
+    /**
+     * Checks that the latest snapshot is complete and covers all entries before the log's first index.
+     *
+     * @throws IOException naming the missing or modified file
+     */
+    public static void check(Path directory, long firstIndex) throws IOException {
+        long latestIndex = latestIndex(directory);
+        if (latestIndex < firstIndex - 1) {
+            throw new LostStateException("the log begins with entry " + firstIndex + ", but " + directory
+                    + " holds no snapshot of the entries before");
+        }
+        if (latestIndex == 0) {
+            return;
+        }
+        Path snapshot = path(directory, latestIndex);
+        LocalSnapshotMetaTable table = read(snapshot.resolve(Snapshot.JRAFT_SNAPSHOT_META_FILE), latestIndex);
+        for (String name : table.listFiles()) {
+            checkFile(snapshot.resolve(name), table.getFileMeta(name));
+        }
+    }
+
+    /** Returns the index of the latest snapshot, or 0 if there is none. */
+    public static long latestIndex(Path directory) throws IOException {
+        SortedSet<Long> indexes = indexes(directory);
+        return indexes.isEmpty() ? 0 : indexes.last();
+    }
+
+    /** Returns the directory of the snapshot at a log index. */
+    public static Path path(Path directory, long index) {
+        return directory.resolve(Snapshot.JRAFT_SNAPSHOT_PREFIX + index);
+    }
+
+    /** Returns the directories of all snapshots, oldest first. */
+    public static List<Path> list(Path directory) throws IOException {
+        return indexes(directory).stream().map(index -> path(directory, index)).toList();
+    }
+
+    private static SortedSet<Long> indexes(Path directory) throws IOException {
+        SortedSet<Long> indexes = new TreeSet<>();
+        for (String name : Files.isDirectory(directory) ? names(directory) : List.<String>of()) {
+            if (name.startsWith(Snapshot.JRAFT_SNAPSHOT_PREFIX)) {
+                try {
+                    indexes.add(Long.parseLong(name.substring(Snapshot.JRAFT_SNAPSHOT_PREFIX.length())));
+                } catch (NumberFormatException e) {
+                    throw new IOException(directory.resolve(name) + ": invalid snapshot name", e);
+                }
+            }
+        }
+        return indexes;
+    }
+
+    private static List<String> names(Path directory) throws IOException {
+        try (Stream<Path> entries = Files.list(directory)) {
+            return entries.map(path -> String.valueOf(path.getFileName())).toList();
+        }
+    }
+
+    private static LocalSnapshotMetaTable read(Path metaFile, long index) throws IOException {
+        LocalSnapshotMetaTable table = new LocalSnapshotMetaTable(new RaftOptions());
+        boolean read;
+        try {
+            read = table.loadFromFile(metaFile.toString());
+        } catch (IOException | RuntimeException e) {
+            throw new IOException(metaFile + ": cannot read the snapshot metadata: " + e.getMessage(), e);
+        }
+        if (!read) {
+            throw new IOException(metaFile + ": the snapshot metadata is missing or damaged");
+        }
+        if (!table.hasMeta() || table.getMeta().getLastIncludedIndex() != index) {
+            throw new IOException(metaFile + ": the snapshot metadata is damaged: expected index " + index);
+        }
+        if (!matchesChecksum(table)) {
+            throw new IOException(metaFile + ": the snapshot's term and members do not match their checksum");
+        }
+        return table;
+    }
+
+    private static void checkFile(Path file, LocalFileMeta meta) throws IOException {
+        if (!Files.isRegularFile(file)) {
+            throw new IOException(file + ": snapshot file is missing");
+        }
+        long size = Files.size(file);
+        if (sizeOf(meta) != size) {
+            throw new IOException(file + ": snapshot file has " + size + " bytes, expected " + sizeOf(meta));
+        }
+    }
+}

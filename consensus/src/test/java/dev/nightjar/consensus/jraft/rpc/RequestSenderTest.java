@@ -1,0 +1,144 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.consensus.jraft.rpc;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.alipay.sofa.jraft.entity.EnumOutter.EntryType;
+import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
+import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
+import com.alipay.sofa.jraft.rpc.InvokeCallback;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
+import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
+import com.google.protobuf.Message;
+import dev.nightjar.common.SerialExecutor;
+import dev.nightjar.consensus.ConsensusConfig;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.Transport;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import org.junit.jupiter.api.Test;
+
+final class RequestSenderTest {
+    private static final MemberId FOLLOWER = new MemberId(2);
+
+    /** The pending responses, oldest first. */
+    private final Queue<CompletableFuture<ByteBuffer>> pendingResponses = new ArrayDeque<>();
+
+    /** Tasks submitted to the executor that have not run yet. */
+    private final Queue<Runnable> queuedTasks = new ArrayDeque<>();
+
+    private final List<String> results = new ArrayList<>();
+    private final SerialExecutor executor = new SerialExecutor(queuedTasks::add, 10);
+    private final RequestSender sender = new RequestSender(
+            ConsensusConfig.of(new MemberId(1), List.of(), Path.of("wal"), Path.of("snap"), System::nanoTime),
+            new Network(),
+            _ -> true,
+            () -> false,
+            Runnable::run,
+            () -> {});
+
+    private void send(Message request) {
+        sender.invoke(FOLLOWER, request, new Callback(), 1000);
+    }
+
+    private void respond(boolean success) {
+        pendingResponses
+                .remove()
+                .complete(PeerMessages.encode(AppendEntriesResponse.newBuilder()
+                        .setTerm(1)
+                        .setSuccess(success)
+                        .build()));
+    }
+
+    @Test
+    void response_of_an_up_to_date_follower_is_handled_inline() {
+        send(append());
+        respond(true);
+        assertThat(results).containsExactly("true");
+    }
+
+    @Test
+    void rejection_or_response_of_a_lagging_follower_is_handled_on_the_executor() {
+        send(append());
+        send(append());
+        respond(true);
+        assertThat(results).as("a lagging follower").isEmpty();
+        queuedTasks.remove().run();
+        assertThat(results).containsExactly("true");
+        respond(false);
+        assertThat(results).as("a rejection").hasSize(1);
+        queuedTasks.remove().run();
+        assertThat(results).containsExactly("true", "false");
+    }
+
+    @Test
+    void stale_rejection_does_not_abort_a_snapshot_transfer() {
+        send(append());
+        send(InstallSnapshotRequest.newBuilder()
+                .setGroupId("group")
+                .setServerId("leader")
+                .setPeerId("follower")
+                .setTerm(1)
+                .setMeta(SnapshotMeta.newBuilder().setLastIncludedIndex(5).setLastIncludedTerm(1))
+                .setUri("uri")
+                .build());
+        respond(false);
+        queuedTasks.remove().run();
+        assertThat(results).containsExactly("a snapshot transfer is in progress");
+    }
+
+    private static AppendEntriesRequest append() {
+        return AppendEntriesRequest.newBuilder()
+                .setGroupId("group")
+                .setServerId("leader")
+                .setPeerId("follower")
+                .setTerm(1)
+                .setPrevLogIndex(1)
+                .setPrevLogTerm(1)
+                .setCommittedIndex(1)
+                .addEntries(EntryMeta.newBuilder().setTerm(1).setType(EntryType.ENTRY_TYPE_DATA))
+                .build();
+    }
+
+    private final class Callback implements InvokeCallback {
+        @Override
+        public void complete(Object result, Throwable error) {
+            results.add(
+                    result instanceof AppendEntriesResponse response
+                            ? String.valueOf(response.getSuccess())
+                            : error.getMessage());
+        }
+
+        @Override
+        public Executor executor() {
+            return executor;
+        }
+    }
+
+    private final class Network implements Transport {
+        @Override
+        public void start(Receiver receiver) {}
+
+        @Override
+        public CompletableFuture<ByteBuffer> send(
+                MemberId target, Channel channel, ByteBuffer request, Duration timeout) {
+            CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
+            pendingResponses.add(response);
+            return response;
+        }
+
+        @Override
+        public void close() {}
+    }
+}
