@@ -60,6 +60,7 @@ class ClassPathTest {
                         "java..",
                         "org.slf4j..",
                         "org.jspecify..",
+                        "dev.nightjar.common..",
                         "dev.nightjar.consensus",
                         "dev.nightjar.consensus.log")
                 .check(OURS);
