@@ -18,8 +18,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The alarms that are raised, kept as rows of the store. An alarm of one member acts on all. Written by the apply
- * thread; {@link #all} and {@link #isRaised} may be called from any thread.
+ * The active alarms, stored as rows of the store. An alarm raised by one member affects all. Written by the apply
+ * thread; {@link #all} and {@link #isRaised} are thread-safe.
  */
 public final class AlarmRegistry {
     private static final byte[] NO_BODY = {};
@@ -27,13 +27,12 @@ public final class AlarmRegistry {
     private final MvccStore store;
     private volatile Set<AlarmMember> view = Set.of();
 
-    /** Reads the alarms that the store holds. */
     public AlarmRegistry(MvccStore store) {
         this.store = store;
         reload();
     }
 
-    /** Reads everything again, after the store was replaced by a snapshot. */
+    /** Reloads the state after a snapshot has replaced the store. */
     public void reload() {
         Set<AlarmMember> raised = new LinkedHashSet<>();
         for (Row row : store.rows(RowTypes.ALARM)) {
@@ -42,9 +41,9 @@ public final class AlarmRegistry {
         view = Set.copyOf(raised);
     }
 
-    /** Carries out a request and returns the alarms that it is about. On the apply thread, inside a batch. */
+    /** Executes a request and returns the alarms that it lists or changes. Apply thread only, inside a batch. */
     public List<AlarmMember> apply(AlarmRequest request) {
-        // By number: a client may send one that this version has no name for.
+        // Copy the numeric value, because a client may send a type that is unknown to this version.
         AlarmMember alarm = AlarmMember.newBuilder()
                 .setMemberID(request.getMemberID())
                 .setAlarmValue(request.getAlarmValue())
@@ -57,12 +56,11 @@ public final class AlarmRegistry {
         };
     }
 
-    /** All raised alarms. */
     public Collection<AlarmMember> all() {
         return view;
     }
 
-    /** Whether any member raised an alarm of this type. */
+    /** Returns whether any member has raised an alarm of this type. */
     public boolean isRaised(AlarmType type) {
         return view.stream().anyMatch(alarm -> alarm.getAlarm() == type);
     }
@@ -99,7 +97,7 @@ public final class AlarmRegistry {
         try {
             return ProtoParser.parse(AlarmMember.parser(), id);
         } catch (InvalidProtocolBufferException e) {
-            throw new IllegalStateException("the store holds an alarm row that cannot be read", e);
+            throw new IllegalStateException("malformed alarm row", e);
         }
     }
 }

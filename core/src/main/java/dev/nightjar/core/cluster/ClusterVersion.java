@@ -15,12 +15,12 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The version of etcd's API that all members have. The leader raises it when the last of them has a newer one; while a
- * downgrade is asked for it is the one before, so that members and snapshots of that version fit in. Kept as rows of
- * the store. Written by the apply thread, read by any.
+ * The etcd version that all members support. The leader raises it once every member is newer; during a downgrade it is
+ * the target version, so that members and snapshots of that version are accepted. Stored as rows of the store. Written
+ * by the apply thread, inside a batch; the getters are thread-safe.
  */
 public final class ClusterVersion {
-    /** The version of each cluster until its members say otherwise: no release has an older one. */
+    /** The version of a cluster that has not recorded one. No release is older. */
     private static final MinorVersion FIRST = new MinorVersion(3, 7);
 
     private static final byte[] DECIDED_ROW = bytes("version");
@@ -29,20 +29,19 @@ public final class ClusterVersion {
     private final MvccStore store;
     private volatile State state;
 
-    /** @param target of a downgrade that is under way; null if there is none */
+    /** @param target the target of the downgrade in progress, or null */
     private record State(MinorVersion decided, @Nullable MinorVersion target) {
         MinorVersion current() {
             return target == null ? decided : target;
         }
     }
 
-    /** Reads what the store holds. */
     public ClusterVersion(MvccStore store) {
         this.store = store;
         this.state = read(store);
     }
 
-    /** Reads it again, after the store was replaced by a snapshot. */
+    /** Reloads the state after a snapshot has replaced the store. */
     public void reload() {
         state = read(store);
     }
@@ -61,27 +60,25 @@ public final class ClusterVersion {
         return null;
     }
 
-    /** The version that holds. */
     public MinorVersion minor() {
         return state.current();
     }
 
-    /** The same as text. */
+    /** Returns the version in the form {@code 3.7}. */
     public String current() {
         return minor().toString();
     }
 
-    /** The same with three numbers. */
+    /** Returns the version in the form {@code 3.7.0}. */
     public String full() {
         return current() + ".0";
     }
 
-    /** Whether a downgrade is under way. */
     public boolean isLowered() {
         return state.target != null;
     }
 
-    /** What speaks against a downgrade to a version; null if nothing does. */
+    /** Returns the error that prevents a downgrade to the version, or null if it is allowed. */
     public @Nullable ApiError check(String version) {
         MinorVersion asked = MinorVersion.parse(version);
         if (asked == null) {
@@ -93,7 +90,7 @@ public final class ClusterVersion {
         return asked.equals(state.decided.before()) ? null : ApiError.DOWNGRADE_TARGET;
     }
 
-    /** Begins a downgrade, or says what speaks against it. On the apply thread, inside a batch. */
+    /** Starts a downgrade; returns the error, or null on success. */
     public @Nullable ApiError lower(String version) {
         ApiError error = check(version);
         if (error == null) {
@@ -104,7 +101,7 @@ public final class ClusterVersion {
         return error;
     }
 
-    /** Takes a downgrade back. On the apply thread, inside a batch. */
+    /** Cancels the downgrade in progress; returns the error, or null on success. */
     public @Nullable ApiError restore() {
         if (!isLowered()) {
             return ApiError.NO_DOWNGRADE;
@@ -115,13 +112,12 @@ public final class ClusterVersion {
     }
 
     /**
-     * All members have a version. While a downgrade is under way only its target counts, and ends it. On the apply
-     * thread, inside a batch.
+     * Records the version that all members have. During a downgrade only the target is accepted, which completes it.
      */
     public void decide(String text) {
         MinorVersion version = MinorVersion.parse(text);
         if (version == null) {
-            throw new IllegalStateException("the log holds a version that is none: " + text);
+            throw new IllegalStateException("malformed cluster version in the log: " + text);
         }
         MinorVersion target = state.target;
         if (target == null || target.equals(version)) {
@@ -139,11 +135,11 @@ public final class ClusterVersion {
         return text.getBytes(StandardCharsets.US_ASCII);
     }
 
-    /** A version of etcd without the number of its patch, which makes no difference between members. */
+    /** An etcd version without its patch number, which does not affect compatibility. */
     public record MinorVersion(int major, int minor) implements Comparable<MinorVersion> {
         private static final Pattern FORMAT = Pattern.compile("(\\d{1,9})\\.(\\d{1,9})(?:\\.\\d{1,9}(?:[-+].+)?)?");
 
-        /** Reads a version with or without its patch; null if it is none. */
+        /** Parses a version with or without a patch number; returns null if it is malformed. */
         public static @Nullable MinorVersion parse(String text) {
             Matcher parts = FORMAT.matcher(text);
             return parts.matches()
@@ -151,7 +147,6 @@ public final class ClusterVersion {
                     : null;
         }
 
-        /** The one that a downgrade leads to. */
         MinorVersion before() {
             return new MinorVersion(major, minor - 1);
         }

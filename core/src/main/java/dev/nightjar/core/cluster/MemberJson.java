@@ -9,12 +9,12 @@ import dev.nightjar.core.JsonString;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** Members in the JSON that etcd keeps in its database and gives to other members. Stateless. */
+/** Encodes members in the JSON format of etcd's database and peer API. */
 public final class MemberJson {
 
     private MemberJson() {}
 
-    /** One member. What is empty or false is left out, but for the peer URLs. */
+    /** Encodes one member. Empty and false fields are omitted, except for the peer URLs. */
     public static String of(Member member) {
         StringBuilder json = new StringBuilder("{\"id\":").append(Long.toUnsignedString(member.getID()));
         json.append(",\"peerURLs\":").append(list(member.getPeerURLsList()));
@@ -30,7 +30,7 @@ public final class MemberJson {
         return json.append('}').toString();
     }
 
-    /** Who votes and who does not, as the log's own state. */
+    /** Encodes the voters and learners as etcd's {@code raftpb.ConfState}. */
     public static String configuration(List<Member> members) {
         return "{\"voters\":[" + ids(members, false) + "]"
                 + (members.stream().anyMatch(Member::getIsLearner) ? ",\"learners\":[" + ids(members, true) + "]" : "")

@@ -21,11 +21,11 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The members by id, kept as rows of the store, and the ids of those that were removed: these never come back, as a
- * member that was away would otherwise go on with what it knew. Written by the apply thread, inside a batch; {@link
- * #all} and {@link #removed} may be called from any thread.
+ * The current and the removed members, stored as rows of the store, like etcd's {@code RaftCluster}. The ID of a
+ * removed member is never reused, so that member cannot rejoin with stale state.
  *
- * <p>Changes return what speaks against them, or null; the checks have etcd's order.
+ * <p>Changes are made on the apply thread, inside a batch, and return the error or null on success; they validate in
+ * the same order as etcd. Queries are thread-safe.
  */
 public final class MemberRegistry {
     private static final Comparator<Long> UNSIGNED = Long::compareUnsigned;
@@ -35,13 +35,12 @@ public final class MemberRegistry {
     private volatile List<Member> view = List.of();
     private volatile Map<Long, Member> removed = Map.of();
 
-    /** Reads the members that the store holds. */
     public MemberRegistry(MvccStore store) {
         this.store = store;
         reload();
     }
 
-    /** Reads everything again, after the store was replaced by a snapshot. */
+    /** Reloads the state after a snapshot has replaced the store. */
     public void reload() {
         members.clear();
         members.putAll(read(RowTypes.MEMBER));
@@ -55,15 +54,15 @@ public final class MemberRegistry {
             try {
                 found.put(ByteBuffer.wrap(row.id()).getLong(), ProtoParser.parse(Member.parser(), row.body()));
             } catch (InvalidProtocolBufferException e) {
-                throw new IllegalStateException("the store holds a member row that cannot be read", e);
+                throw new IllegalStateException("malformed member row", e);
             }
         }
         return found;
     }
 
     /**
-     * Notes what a member says of itself: its name, and where clients find it. All else counts only of one that is not
-     * known yet, as when a cluster begins.
+     * Records the name and client URLs that a member has published. The other fields are used only if the member is
+     * new, as during bootstrap.
      */
     public void set(Member told) {
         Member known = members.get(told.getID());
@@ -78,11 +77,7 @@ public final class MemberRegistry {
         }
     }
 
-    /**
-     * Adds a member that has not started yet.
-     *
-     * @param mostLearners that there may be with it
-     */
+    /** Adds a member that has not started yet. */
     public @Nullable ApiError add(Member member, long mostLearners) {
         if (removed.containsKey(member.getID())) {
             return ApiError.MEMBER_NOT_FOUND;
@@ -100,7 +95,7 @@ public final class MemberRegistry {
         return null;
     }
 
-    /** Removes a member for ever; not the last voter that has data, as nothing could be done after that. */
+    /** Removes a member permanently, unless it is the last started voter. */
     public @Nullable ApiError remove(long id) {
         Member member = members.get(id);
         ApiError error = checkRemove(id);
@@ -110,7 +105,7 @@ public final class MemberRegistry {
         return error;
     }
 
-    /** The error that {@link #remove} would return now. Any thread. */
+    /** Returns the error that {@link #remove} would return now. */
     public @Nullable ApiError checkRemove(long id) {
         Member member = find(id);
         if (member == null) {
@@ -122,7 +117,7 @@ public final class MemberRegistry {
         return null;
     }
 
-    /** The member with this id, or null. Any thread. */
+    /** Returns the member with this ID, or null. */
     public @Nullable Member find(long id) {
         for (Member member : view) {
             if (member.getID() == id) {
@@ -132,7 +127,7 @@ public final class MemberRegistry {
         return null;
     }
 
-    /** Removes all members for ever but one, which votes from now on. */
+    /** Permanently removes all members except one, which becomes a voter. */
     public void keepOnly(long id) {
         for (Member member : view) {
             if (member.getID() != id) {
@@ -143,7 +138,7 @@ public final class MemberRegistry {
         }
     }
 
-    /** Changes where the other members find one. */
+    /** Changes a member's peer URLs. */
     public @Nullable ApiError update(long id, List<String> peerUrls) {
         Member member = members.get(id);
         if (member == null) {
@@ -156,7 +151,7 @@ public final class MemberRegistry {
         return null;
     }
 
-    /** Makes a learner a voter. */
+    /** Promotes a learner to a voter. */
     public @Nullable ApiError promote(long id) {
         Member member = members.get(id);
         if (member == null) {
@@ -169,12 +164,12 @@ public final class MemberRegistry {
         return null;
     }
 
-    /** All members, ascending by id. */
+    /** Returns all members in ascending order of their unsigned IDs. */
     public List<Member> all() {
         return view;
     }
 
-    /** All members that were ever removed, by id, as they were then. */
+    /** Returns the removed members by ID, as they were at the time of removal. */
     public Map<Long, Member> removed() {
         return removed;
     }

@@ -7,32 +7,25 @@ package dev.nightjar.core.lease;
 import java.util.List;
 
 /**
- * Finds the leases whose time is over without looking at all of them, and without being told of renewals.
+ * A timing wheel that finds expired leases without scanning all of them and without being updated on renewal.
  *
- * <p>Each slot stands for a quarter of a second and links the leases that somebody has to look at then. A renewal only
- * moves the lease's own deadline. When the slot comes up, those that were renewed are linked to a later one:
+ * <p>Each slot covers a quarter of a second and links the leases to check at that time. A renewal changes only the
+ * lease's deadline; when its slot comes up, the lease is moved to a later one. A lease that outlasts the wheel is
+ * checked once per rotation.
  *
- * <pre>
- * slot   0    1    2    3 …
- *             a         b        a is renewed up to slot 3: nothing happens here
- *             ↓ now
- *                       b a      only then it is moved
- * </pre>
- *
- * <p>A lease that lasts longer than the wheel is long is looked at once in each round. All methods may be called by any
- * thread; the lock is held for some links, or for {@value #MOST_LOOKS} of them.
+ * <p>Thread-safe. The lock is held for at most {@value #MOST_LOOKS} leases at a time.
  */
 final class ExpiryWheel {
     static final int SLOTS = 1024;
     static final long SLOT_MILLIS = 250;
 
-    /** Leases looked at in one go: some hundred microseconds. */
+    /** The leases checked per lock acquisition, which takes a few hundred microseconds. */
     static final int MOST_LOOKS = 10_000;
 
-    /** A lease of no meaning in each slot, which its ring of leases begins and ends with. */
+    /** The sentinel of each slot's circular list. */
     private final Lease[] slots = new Lease[SLOTS];
 
-    /** Number of the slot that is looked at next; it stands for the time before it. */
+    /** The number of the next slot to check. A slot holds the deadlines before its start time. */
     private long next;
 
     ExpiryWheel() {
@@ -44,12 +37,12 @@ final class ExpiryWheel {
         }
     }
 
-    /** Goes on from a time, which may lie before that of the last look. */
+    /** Resets the wheel's position to a time, which may be earlier than that of the last check. */
     synchronized void restart(long nowMillis) {
         next = nowMillis / SLOT_MILLIS;
     }
 
-    /** Enters a lease, anew if it is in the wheel already. */
+    /** Adds a lease, or reschedules it if it is already in the wheel. */
     synchronized void add(Lease lease) {
         remove(lease);
         add(lease, next);
@@ -67,7 +60,7 @@ final class ExpiryWheel {
         end.previous = lease;
     }
 
-    /** Takes a lease out, if it is there. */
+    /** Removes a lease if it is in the wheel. */
     synchronized void remove(Lease lease) {
         Lease before = lease.previous;
         Lease after = lease.next;
@@ -79,7 +72,7 @@ final class ExpiryWheel {
         }
     }
 
-    /** Whether a slot that comes up after the first time, and no later than the second, holds a lease. */
+    /** Returns whether any slot in {@code (fromMillis, toMillis]} holds a lease. */
     synchronized boolean hasLeasesBetween(long fromMillis, long toMillis) {
         long last = toMillis / SLOT_MILLIS;
         for (long slot = Math.max(fromMillis / SLOT_MILLIS, last - SLOTS) + 1; slot <= last; slot++) {
@@ -92,10 +85,9 @@ final class ExpiryWheel {
     }
 
     /**
-     * Takes out leases whose time is over.
+     * Moves expired leases from the wheel to the list, until that has {@code most} elements.
      *
-     * @param most of them
-     * @return whether it is worth while to go on at once
+     * @return true if the call stopped only to release the lock and should be repeated
      */
     synchronized boolean takeExpired(long nowMillis, int most, List<Lease> expired) {
         int looks = MOST_LOOKS;
@@ -114,7 +106,7 @@ final class ExpiryWheel {
                 if (lease.isOverAt(nowMillis)) {
                     expired.add(lease);
                 } else {
-                    add(lease, next + 1); // not to the slot that is being emptied
+                    add(lease, next + 1); // never into the slot that is being drained
                 }
             }
             next++;

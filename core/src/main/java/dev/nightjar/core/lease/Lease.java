@@ -14,9 +14,9 @@ import java.util.concurrent.ConcurrentSkipListSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One lease. The apply thread attaches keys and notes what the log says; on the leader any thread may renew it.
+ * A lease. The apply thread attaches keys and records timestamps; on the leader any thread may extend the deadline.
  *
- * <p>There may be a million of them, most with one key or none, so each is kept small.
+ * <p>The representation is compact, because there may be a million leases, most with at most one key.
  */
 public final class Lease {
     private static final VarHandle DEADLINE;
@@ -32,16 +32,18 @@ public final class Lease {
     private final Long id;
     private final long ttlSeconds;
 
-    /** Time on the lease clock up to which a renewal is known to the log. */
+    /** The lease clock time of the last grant or renewal in the log. */
     private volatile long recordedMillis;
 
-    /** Lease clock time at which the lease is over; at least a TTL after {@link #recordedMillis}. Not replicated. */
+    /**
+     * The lease clock time at which the lease expires; at least a TTL after {@link #recordedMillis}. Not replicated.
+     */
     private volatile long deadline;
 
-    /** Null for none, the key if it is the only one, else a sorted set of them. */
+    /** Null for no keys, a {@code byte[]} for one, otherwise a sorted set. */
     private volatile @Nullable Object keys;
 
-    /** Neighbours in a slot of the {@link ExpiryWheel}, which guards them; null outside. */
+    /** The links of an {@link ExpiryWheel} slot, guarded by the wheel; null while the lease is not in it. */
     @Nullable
     Lease previous;
 
@@ -59,17 +61,16 @@ public final class Lease {
         return id;
     }
 
-    /** The id as a table's key, which is made only once. */
+    /** Returns the boxed ID, which is shared with the map key to save memory. */
     Long key() {
         return id;
     }
 
-    /** The time that a renewal gives. */
     public long ttlSeconds() {
         return ttlSeconds;
     }
 
-    /** When the last renewal that is in the log was made, on the lease clock. */
+    /** Returns the lease clock time of the last grant or renewal in the log. */
     public long recordedMillis() {
         return recordedMillis;
     }
@@ -79,14 +80,12 @@ public final class Lease {
         recordedMillis = millis;
     }
 
-    // ---- time
-
-    /** The time up to which the lease certainly lasts, as far as the log knows. */
+    /** Resets the deadline after a change of leader, allowing for renewals that the previous leader did not log. */
     void restart(long unrecordedMillis) {
         deadline = recordedMillis + unrecordedMillis + 1000 * ttlSeconds;
     }
 
-    /** Moves the deadline to a TTL after the given time, unless it is later already. */
+    /** Moves the deadline to a TTL after the given time, unless it is already later. */
     void extendFrom(long millis) {
         long extended = millis + 1000 * ttlSeconds;
         long before = deadline;
@@ -95,7 +94,9 @@ public final class Lease {
         }
     }
 
-    /** Strictly after the deadline, because clock readings are rounded down. */
+    /**
+     * Returns whether the time is after the deadline. The comparison is strict because clock readings are rounded down.
+     */
     boolean isOverAt(long millis) {
         return deadline < millis;
     }
@@ -104,9 +105,7 @@ public final class Lease {
         return deadline;
     }
 
-    // ---- keys
-
-    /** The attached keys in ascending order; a view that may change while it is read. Not to be changed. */
+    /** Returns the attached keys in ascending order. The set may change concurrently and must not be modified. */
     @SuppressWarnings("unchecked")
     public NavigableSet<byte[]> keys() {
         return switch (keys) {

@@ -19,12 +19,12 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The leases by id. They are the store's rows at the same time, as there may be a million of them. The apply thread
- * changes them, by way of the store; any thread reads.
+ * The leases by ID. The table also serves as the store's lease rows, which avoids a second copy of each lease. The
+ * apply thread changes it through the store; any thread may read it.
  *
  * <pre>
- *   id     8 bytes
- *   body   what a renewal gives in seconds (varint) | the last recorded renewal on the lease clock (varint)
+ *   row ID   lease ID (8 bytes)
+ *   body     TTL in seconds (varint) | lease clock time of the last recorded renewal (varint)
  * </pre>
  */
 public final class LeaseTable implements RowTable {
@@ -79,7 +79,7 @@ public final class LeaseTable implements RowTable {
             out.writeUInt64NoTag(recordedMillis);
             return body;
         } catch (IOException e) {
-            throw new UncheckedIOException("an array took no bytes", e);
+            throw new UncheckedIOException("failed to encode a lease row", e);
         }
     }
 
@@ -105,7 +105,7 @@ public final class LeaseTable implements RowTable {
             ttlSeconds = in.readUInt64();
             recordedMillis = in.readUInt64();
         } catch (IOException e) {
-            throw new IllegalStateException("the store holds a lease row that cannot be read", e);
+            throw new IllegalStateException("malformed lease row", e);
         }
         Lease known = find(decodeId(id));
         byte[] before = body(known);

@@ -17,38 +17,46 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All leases. The apply thread changes which there are and what is attached to them; any thread may look at them, and
- * on the leader extend them.
+ * Manages the leases, like etcd's {@code lessor}. The apply thread grants and removes leases and attaches keys; any
+ * thread may read them and, on the leader, extend them.
  *
  * <p>Lease time is measured by the <b>lease clock</b>. A new leader starts it at the highest applied timestamp and
- * advances it by its monotonic clock. It therefore stands still while there is no leader, and no wall clock moves it.
+ * advances it by its monotonic clock. It therefore stands still while there is no leader, and is independent of wall
+ * clocks.
+ *
+ * <p>A lease lives at least its TTL from when an acknowledged grant or renewal was sent, however slow any thread, disk
+ * or message is:
+ *
+ * <ol>
+ *   <li>Every timestamp in the log is a reading of the lease clock that the leader of the entry's term took when it
+ *       appended the entry, so after the request was sent. Within a term timestamps never decrease along the log, and
+ *       the clock never runs faster than real time. Hence a timestamp above T + TTL was read more than a TTL after T.
+ *   <li>A grant or renewal is acknowledged once its entry is applied and has found the lease. The lease's recorded
+ *       timestamp R is then at least the entry's.
+ *   <li>The leader expires a lease only after it has applied a timestamp above the deadline, which is at least R + TTL.
+ *       The expiry command contains R and has no effect if a renewal ahead of it in the log has changed R. A later
+ *       lease with the same ID has a higher timestamp, because all entries stamped R were applied before the decision.
+ *   <li>The one exception to step 2: after a read barrier, the leader acknowledges a renewal from memory while its
+ *       clock is at most R + {@link #UNRECORDED_MILLIS}. No TTL is shorter than that, so by step 3 no expiry for R has
+ *       been decided, and later decisions of this leader see the extended deadline. Every other leader starts with the
+ *       deadline R + {@link #UNRECORDED_MILLIS} + TTL. An expiry is appended in the term in which it was decided, or
+ *       not at all.
+ * </ol>
  */
 public final class Lessor {
-    /*
-     * Why a lease lives at least its TTL from when an acknowledged grant or renewal was sent. No step assumes that a
-     * thread, a disk or a message is fast. 1. Every timestamp in the log is a reading of the lease clock that the
-     * leader of the entry's term took as it appended the entry, so after the request was sent. Within a term timestamps
-     * never decrease along the log, and the clock never runs faster than real time. Hence a timestamp above T + TTL was
-     * read more than a TTL after T. 2. A grant or renewal is acknowledged once its entry is applied and has found the
-     * lease. The lease's recorded timestamp R is then at least the entry's. 3. The leader expires a lease only after it
-     * has applied a timestamp above the deadline, which is at least R + TTL. The expiry command names R and has no
-     * effect if a renewal ahead of it in the log has changed R. A later lease with the same id has a higher timestamp,
-     * because all entries stamped R were applied before the decision. 4. The one exception to 2: after a read barrier,
-     * the leader acknowledges a renewal from memory while its clock is at most R + UNRECORDED_MILLIS. No TTL is shorter
-     * than that, so by 3 no expiry that names R has been decided, and later decisions of this leader see the extended
-     * deadline. Every other leader starts with the deadline R + UNRECORDED_MILLIS + TTL. An expiry is appended in the
-     * term in which it was decided, or not at all.
-     */
 
     /** How long after a recorded renewal the leader may renew from memory. At most the shortest TTL. */
     static final long UNRECORDED_MILLIS = 1000;
 
-    /** How often the log gets a timestamp while there are leases. Bounds what a lease gains by a change of leader. */
+    /**
+     * The interval of timestamps in the log while leases exist. It bounds the time that a lease gains by a change of
+     * leader.
+     */
     static final long CLOCK_MILLIS = 500;
 
     /**
-     * The timestamp of a command that the leader has not stamped yet. Leaders of earlier versions left it in the log,
-     * where it counts as the highest timestamp so far.
+     * The timestamp of a command that the leader has not stamped yet. Older leaders left it in the log, where it counts
+     * as the highest timestamp so far.
      */
     public static final long NO_TIME = -1;
 
@@ -57,21 +65,19 @@ public final class Lessor {
     private final MvccStore store;
     private volatile LeaseTable leases = new LeaseTable();
 
-    /** The newest time on the lease clock that is in the log. */
+    /** The highest applied timestamp. */
     private volatile long loggedMillis;
 
-    /** The time in the clock's own row; leases tell of later ones. Apply thread. */
+    /** The timestamp in the clock row; lease rows may hold later ones. Confined to the apply thread. */
     private long storedMillis;
 
-    /** Null while this member does not lead. */
+    /** Null unless this member is the leader. */
     private volatile @Nullable LeaderClock clock;
 
-    /** The clock of the last term in which this member led. Apply thread. */
+    /** The clock of the last term in which this member was the leader. Confined to the apply thread. */
     private @Nullable LeaderClock lastClock;
 
-    /**
-     * The order in which leases end, on the leader. One for good: the ticker may still be looking when leaders change.
-     */
+    /** Used only on the leader. It is never replaced, because the ticker may be using it during a change of leader. */
     private final ExpiryWheel wheel = new ExpiryWheel();
 
     /** The lease clock during one term. */
@@ -82,23 +88,23 @@ public final class Lessor {
     }
 
     /**
-     * The leader's decision to end a lease.
+     * The leader's decision to expire a lease.
      *
-     * @param recordedMillis the lease's timestamp on which the decision rests
+     * @param recordedMillis the lease's timestamp when the decision was made
      */
     public record Expiry(Lease lease, long recordedMillis) {}
 
-    /** @param leases keeps the store's rows of leases */
+    /** @param leases the table that backs the store's lease rows */
     public Lessor(MvccStore store, LeaseTable leases) {
         this.store = store;
         reload(leases);
     }
 
     /**
-     * Takes over all leases, and finds out what their rows do not tell: at the start, and after the store was replaced
-     * by a snapshot. Not while this member leads.
+     * Adopts the leases of a newly opened store, and restores their keys and the lease clock. Called at startup and
+     * after a snapshot is installed, never on the leader.
      *
-     * @param table keeps the store's rows of leases now; nobody has attached keys to them
+     * @param table the table that backs the store's lease rows; no keys may be attached yet
      */
     public void reload(LeaseTable table) {
         storedMillis = 0;
@@ -120,35 +126,35 @@ public final class Lessor {
         loggedMillis = newestMillis;
         LeaseTable before = leases;
         leases = table;
-        before.all().forEach(wheel::remove); // else they would end in place of those that are here now
+        before.all().forEach(wheel::remove); // otherwise they would expire the new leases with the same IDs
     }
 
-    // ---- any thread
+    // ---- Any thread
 
-    /** The lease of an id, null if there is none. */
+    /** Returns the lease with this ID, or null. */
     public @Nullable Lease find(long id) {
         return leases.find(id);
     }
 
-    /** Estimates the heap that the leases and their keys take. */
+    /** Estimates the heap used by the leases and their keys. */
     public long heapBytes() {
         return leases.heapBytes();
     }
 
-    /** All leases, in no order; a view. */
+    /** Returns an unordered live view of the leases. */
     public Collection<Lease> all() {
         return leases.all();
     }
 
-    /** The lease clock; on a member that does not lead, the highest timestamp that it has applied. */
+    /** Returns the lease clock on the leader, and the highest applied timestamp on other members. */
     public long millis() {
         LeaderClock current = clock;
         return current == null ? loggedMillis : current.millis();
     }
 
     /**
-     * Moves the leader's lease clock forward to the given time, unless it is past it. For fault injection: leases then
-     * end earlier than their TTL promises. Does nothing on other members.
+     * Advances the leader's lease clock to at least the given time; does nothing on other members. For fault injection
+     * only, because leases then expire before their TTL has elapsed.
      */
     public void advanceClockTo(long millis) {
         LeaderClock current = clock;
@@ -157,27 +163,32 @@ public final class Lessor {
         }
     }
 
-    /** The term in which this member runs the lease clock, 0 if it does not. */
+    /** Returns the term in which this member runs the lease clock, or 0 if it is not the leader. */
     public long leaderTerm() {
         LeaderClock current = clock;
         return current == null ? 0 : current.term();
     }
 
-    /** The timestamp for an entry of the given term; {@link #NO_TIME} unless this member leads in that term. */
+    /**
+     * Returns the timestamp for an entry of the given term, or {@link #NO_TIME} unless this member leads in that term.
+     */
     public long timestamp(long term) {
         LeaderClock current = clock;
         return current == null || current.term() != term ? NO_TIME : current.millis();
     }
 
-    /** How long a lease still lasts by the leader's clock, or as far as the log knows; zero or less if it is over. */
+    /**
+     * Returns the time until the lease's deadline according to {@link #millis}; zero or negative once it has been
+     * reached.
+     */
     public long remainingMillis(Lease lease) {
         return lease.deadline() - millis();
     }
 
     /**
-     * Gives a lease its whole TTL again in the leader's memory. Does nothing on other members.
+     * Restarts a lease's TTL in the leader's memory. Does nothing on other members.
      *
-     * @return whether the log covers this renewal already, so that it needs no entry if a read barrier came before
+     * @return whether the log already covers this renewal, so that it needs no entry if a read barrier preceded it
      */
     public boolean extend(Lease lease) {
         LeaderClock current = clock;
@@ -190,11 +201,11 @@ public final class Lessor {
         return Math.max(now, loggedMillis) - lease.recordedMillis() <= UNRECORDED_MILLIS;
     }
 
-    // ---- the leader's ticker
+    // ---- The leader's ticker
 
     /**
      * Takes leases whose deadline is before the highest applied timestamp, so a leader that cannot commit or apply
-     * takes none. The caller has to end them, or give them back with {@link #expireAgain}.
+     * takes none. The caller must expire them or return them with {@link #expireAgain}.
      */
     public List<Expiry> takeExpired(int max) {
         long now = loggedMillis;
@@ -215,14 +226,14 @@ public final class Lessor {
         return expired;
     }
 
-    /** Gives back a lease that was taken but not ended. If it still exists, it is taken again when it is over. */
+    /** Returns a lease that was taken but not expired to the wheel, if it still exists. */
     public void expireAgain(Lease lease) {
         if (leases.find(lease.id()) == lease) {
             wheel.add(lease);
         }
     }
 
-    /** Whether the log needs a timestamp, because its last one is old or a deadline may have passed since. */
+    /** Returns whether the log needs a timestamp, because the last one is old or a deadline may have passed since. */
     public boolean isClockDue() {
         if (clock == null || leases.all().isEmpty()) {
             return false;
@@ -232,13 +243,13 @@ public final class Lessor {
         return now - logged > CLOCK_MILLIS || wheel.hasLeasesBetween(logged, now);
     }
 
-    // ---- apply thread
+    // ---- Apply thread
 
     /**
-     * This member leads from now on, and has applied all entries of earlier terms. Leases go on with the time that they
-     * had left.
+     * Starts the lease clock. This member must be the leader and have applied all entries of earlier terms. Leases keep
+     * their remaining time.
      *
-     * @param nanoTime a monotonic clock, which never affects replicated state
+     * @param nanoTime a monotonic clock; it affects replicated state only through timestamps in the log
      */
     public void lead(long term, LongSupplier nanoTime) {
         wheel.restart(loggedMillis);
@@ -246,14 +257,15 @@ public final class Lessor {
             lease.restart(UNRECORDED_MILLIS);
             wheel.add(lease);
         }
-        // After a failed leadership transfer the term goes on, and entries with its timestamps may still be in flight.
+        // After a failed leadership transfer the term continues, and entries with its timestamps may still be in
+        // flight.
         if (lastClock == null || lastClock.term() != term) {
             lastClock = new LeaderClock(term, nanoTime, nanoTime.getAsLong(), new AtomicLong(loggedMillis));
         }
         clock = lastClock;
     }
 
-    /** This member does not lead any more. */
+    /** Stops the lease clock when this member is no longer the leader. */
     public void follow() {
         if (clock != null) {
             clock = null;
@@ -261,7 +273,9 @@ public final class Lessor {
         }
     }
 
-    /** Creates a lease with the timestamp of its command. On the leader its TTL starts now, however late that is. */
+    /**
+     * Creates a lease with the timestamp of its command. On the leader the TTL starts now, even if the command is old.
+     */
     public void grant(long id, long ttlSeconds, long millis) {
         store(id, ttlSeconds, inLog(millis));
         Lease lease = Objects.requireNonNull(leases.find(id));
@@ -271,7 +285,10 @@ public final class Lessor {
         }
     }
 
-    /** Records a renewal with the timestamp of its command. On the leader the TTL starts now, however late that is. */
+    /**
+     * Records a renewal with the timestamp of its command. On the leader the TTL restarts now, even if the command is
+     * old.
+     */
     public void recorded(Lease lease, long millis) {
         if (inLog(millis) > lease.recordedMillis()) {
             store(lease.id(), lease.ttlSeconds(), inLog(millis));
@@ -283,7 +300,7 @@ public final class Lessor {
         return millis == NO_TIME ? loggedMillis : millis;
     }
 
-    /** Notes the time. */
+    /** Applies a timestamp from the log. */
     public void clock(long millis) {
         if (millis > loggedMillis) {
             loggedMillis = millis;
@@ -299,16 +316,16 @@ public final class Lessor {
                 ByteBuffer.allocate(Long.BYTES).putLong(millis).array());
     }
 
-    /** A lease is gone. */
+    /** Removes a lease that was revoked or has expired. */
     public void remove(Lease lease) {
-        if (lease.recordedMillis() > storedMillis) { // what its row told of the time must not go with it
+        if (lease.recordedMillis() > storedMillis) { // the highest timestamp must outlive the lease's row
             storeClock(lease.recordedMillis());
         }
         store.removeRow(RowTypes.LEASE, LeaseTable.encodeId(lease.id()));
         wheel.remove(lease);
     }
 
-    /** A key was written or deleted; zero stands for no lease. */
+    /** Moves a key from one lease to another after a put or delete. ID 0 means no lease. */
     public void moved(byte[] key, long before, long after) {
         if (before == after) {
             return;

@@ -37,7 +37,7 @@ class ExpiryWheelTest {
     }
 
     @Test
-    void leases_come_when_their_time_is_over_and_not_before() {
+    void lease_expires_after_its_deadline_and_not_before() {
         var _ = lease(1, 2);
         var _ = lease(2, 3);
         assertThat(expired(1999)).isEmpty();
@@ -48,7 +48,7 @@ class ExpiryWheelTest {
     }
 
     @Test
-    void a_renewed_lease_comes_later() {
+    void renewal_postpones_expiry() {
         Lease lease = lease(1, 2);
         lease.extendFrom(1500);
         assertThat(expired(3499)).isEmpty();
@@ -56,7 +56,7 @@ class ExpiryWheelTest {
     }
 
     @Test
-    void it_tells_whether_a_deadline_may_lie_between_two_times() {
+    void reports_whether_a_deadline_may_fall_in_an_interval() {
         var _ = lease(1, 2);
         assertThat(wheel.hasLeasesBetween(0, 2000)).isFalse();
         assertThat(wheel.hasLeasesBetween(2000, 2000 + ExpiryWheel.SLOT_MILLIS)).isTrue();
@@ -65,7 +65,7 @@ class ExpiryWheelTest {
     }
 
     @Test
-    void a_lease_can_last_longer_than_the_wheel_is_long() {
+    void lease_may_outlast_a_rotation() {
         long wheelSeconds = ExpiryWheel.SLOTS * ExpiryWheel.SLOT_MILLIS / 1000;
         var _ = lease(1, 3 * wheelSeconds);
         for (long now = 0; now < 3000 * wheelSeconds; now += 10_000) {
@@ -76,7 +76,7 @@ class ExpiryWheelTest {
 
     @Test
     @Timeout(value = 20, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-    void a_jump_of_the_clock_takes_one_rotation_at_most() {
+    void clock_jump_costs_at_most_one_rotation() {
         long laterSeconds = 1L << 50;
         var _ = lease(1, 2);
         var _ = lease(2, laterSeconds + 60);
@@ -85,7 +85,7 @@ class ExpiryWheelTest {
     }
 
     @Test
-    void a_lease_that_is_taken_out_does_not_come() {
+    void removed_lease_does_not_expire() {
         var _ = lease(1, 2);
         Lease gone = lease(2, 2);
         var _ = lease(3, 2);
@@ -95,7 +95,7 @@ class ExpiryWheelTest {
     }
 
     @Test
-    void a_lease_that_is_entered_twice_comes_once_also_if_time_begins_again() {
+    void lease_added_twice_expires_once_even_after_a_restart() {
         Lease lease = lease(1, 2);
         wheel.add(lease);
         assertThat(expired(1999)).isEmpty();
@@ -107,7 +107,7 @@ class ExpiryWheelTest {
     }
 
     @Test
-    void those_that_nobody_has_room_for_wait() {
+    void leases_beyond_the_limit_are_returned_by_later_calls() {
         for (int i = 1; i <= 5; i++) {
             var _ = lease(i, 2);
         }
@@ -117,7 +117,7 @@ class ExpiryWheelTest {
     }
 
     @Test
-    void one_look_is_bounded() {
+    void work_per_call_is_bounded() {
         for (int i = 0; i < ExpiryWheel.MOST_LOOKS + 1; i++) {
             var _ = lease(i + 1, 2);
         }

@@ -23,7 +23,7 @@ class LeaseTableTest {
     }
 
     @Test
-    void a_row_is_a_lease() {
+    void rows_are_exposed_as_leases() {
         assertThat(table.get(encodeId(-7))).isNull();
         assertThat(table.put(encodeId(-7), encodeBody(9_000_000_000L, 1234))).isNull();
         assertThat(table.get(encodeId(-7))).isEqualTo(encodeBody(9_000_000_000L, 1234));
@@ -35,7 +35,7 @@ class LeaseTableTest {
     }
 
     @Test
-    void a_recorded_renewal_changes_the_lease_and_another_time_makes_another() {
+    void renewal_updates_the_lease_and_a_different_ttl_replaces_it() {
         var _ = table.put(encodeId(1), encodeBody(10, 0));
         Lease lease = find(1);
         assertThat(table.put(encodeId(1), encodeBody(10, 500))).isEqualTo(encodeBody(10, 0));
@@ -46,7 +46,7 @@ class LeaseTableTest {
     }
 
     @Test
-    void a_walk_shows_once_what_is_there_all_the_time() {
+    void iterator_returns_each_surviving_lease_once_under_concurrent_changes() {
         for (int id = 0; id < 1000; id++) {
             var _ = table.put(encodeId(id), encodeBody(10, 0));
         }

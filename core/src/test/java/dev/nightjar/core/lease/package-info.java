@@ -2,6 +2,6 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Tests of the parts of leases; what they do to keys is tested with the commands. */
+/** Tests of the lease data structures. The effect of leases on keys is tested in {@code core.apply}. */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.core.lease;

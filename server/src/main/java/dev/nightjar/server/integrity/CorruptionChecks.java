@@ -22,16 +22,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Compares what members have stored: hashes of the same history have to be equal. Of a member that differs the leader
- * tells all by an alarm, and no member changes a key until it is taken back.
+ * Detects corruption by comparing the members' hashes of the same history. The leader raises the {@code CORRUPT} alarm
+ * for a member that differs, which blocks writes until it is disarmed.
  *
  * <ul>
- *   <li>{@link #passesAtStart}: a member compares itself before it serves clients
- *   <li>{@link #compareAlways}: the leader has everybody read everything
- *   <li>{@link #compareCompactions}: the leader compares the hashes that each member keeps of its compactions anyway
+ *   <li>{@link #passesAtStart} compares this member with its peers before it serves clients.
+ *   <li>{@link #compareAlways} makes all members hash their whole store.
+ *   <li>{@link #compareCompactions} compares the hashes that the members compute during compaction.
  * </ul>
  *
- * <p>Any thread. Reading everything holds up no write: hashes have a thread of their own.
+ * <p>Thread-safe. Hashing runs on its own thread and does not block writes.
  */
 public final class CorruptionChecks {
     private static final Logger LOG = LoggerFactory.getLogger(CorruptionChecks.class);
@@ -44,15 +44,17 @@ public final class CorruptionChecks {
         this.hashes = new HashExchange(node);
     }
 
-    /** This member's hash up to a revision, 0 for the newest: that of the compaction to it, if it is kept. */
+    /**
+     * Returns this member's hash up to a revision (0 for the latest), reusing the hash of a compaction if there is one.
+     */
     public CompletableFuture<KvHash> hash(long revision) {
         KvHash kept = node.store().compaction().hash(revision);
         return kept == null ? hashes.own(revision) : CompletableFuture.completedFuture(kept);
     }
 
     /**
-     * Compares this member with those that run; waits for them. It passes if nobody differs, and also if a majority has
-     * what it has: then somebody else is wrong.
+     * Compares this member with its reachable peers, blocking until they respond. Returns true if no hash differs or
+     * this member agrees with a majority.
      */
     public boolean passesAtStart() {
         String self = node.identity().memberId().toString();
@@ -70,7 +72,7 @@ public final class CorruptionChecks {
         return true;
     }
 
-    /** From now on this member, whenever it leads, has all members read everything. */
+    /** Schedules a comparison of full hashes, which runs while this member is the leader. */
     public void compareAlways(Duration pause) {
         LOG.atInfo()
                 .addKeyValue("local-member-id", node.identity().memberId().toString())
@@ -89,7 +91,7 @@ public final class CorruptionChecks {
                         })));
     }
 
-    /** From now on this member, whenever it leads, compares what the members know of their compactions. */
+    /** Schedules a comparison of compaction hashes, which runs while this member is the leader. */
     public void compareCompactions(Duration pause) {
         repeat(
                 pause,
@@ -99,7 +101,7 @@ public final class CorruptionChecks {
                                 .log("finished compaction hash check")));
     }
 
-    /** Goes back from the newest compaction to one of which all members know something, or some differ. */
+    /** Compares compactions, newest first, until all members have a hash of one or a mismatch is found. */
     private CompletableFuture<Integer> compareNext(Iterator<KvHash> compactions, int checked) {
         if (!compactions.hasNext()) {
             return CompletableFuture.completedFuture(checked);
@@ -111,7 +113,7 @@ public final class CorruptionChecks {
         });
     }
 
-    /** Does it again and again while this member leads and there are others; the next time only when it has ended. */
+    /** Runs a check periodically, without overlap, while this member leads a cluster of more than one. */
     private void repeat(Duration pause, Supplier<CompletableFuture<Void>> check) {
         node.every(pause, new Runnable() {
             private CompletableFuture<Void> running = CompletableFuture.completedFuture(null);
@@ -133,13 +135,13 @@ public final class CorruptionChecks {
         });
     }
 
-    /** Raises an alarm for each member that is wrong; returns whether there is one. */
+    /** Raises an alarm for each corrupt member; returns whether there is any. */
     private boolean judge(KvHash own, Comparison found) {
         List<MemberId> wrong = found.wrong();
         if (wrong.isEmpty()) {
             return false;
         }
-        warn("members differ in their data", own, found);
+        warn("found mismatched hashes between members", own, found);
         wrong.forEach(this::raiseAlarm);
         return true;
     }
@@ -167,7 +169,7 @@ public final class CorruptionChecks {
                 .setMemberID(member.value())
                 .setAlarm(AlarmType.CORRUPT)
                 .build();
-        // If it does not get into the log, the next check raises it again.
+        // If the proposal fails, the next check raises the alarm again.
         node.submit(CommandType.ALARM, request.toByteArray(), result -> {});
     }
 }

@@ -23,24 +23,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Asks the other members what they have made of the history that this one has, and answers them. Any thread.
+ * Requests hashes from peers and serves their requests. Thread-safe.
  *
  * <pre>
- *   question = compacted revision (8 bytes) | revision (8) | log index by which everybody has that revision (8)
- *   answer   = hash (8), {@link #LACKING}, or nothing: not comparable now
+ *   request  = compacted revision (8 bytes) | revision (8) | a log index at which that revision exists (8)
+ *   response = hash (8), {@link #LACKING}, or empty if no comparable hash is available
  * </pre>
  *
- * <p>A hash is of all changes up to a revision that a compaction has left, so only hashes after the same compaction can
- * be compared; and those that are kept of compactions only with one another, as they may count a deleted key that the
- * others do not. Nothing is computed where that is known to be in vain.
+ * <p>A hash covers the changes up to a revision that survived the last compaction, so hashes are comparable only if the
+ * compacted revisions are equal. Compaction hashes are comparable only with each other, because they may include a
+ * deleted key that a computed hash does not.
  */
 final class HashExchange {
     private static final Logger LOG = LoggerFactory.getLogger(HashExchange.class);
 
-    /** Of a member that has applied the log so far and still does not have the revision; no hash has this value. */
+    /** The response of a member that has applied the log index but lacks the revision. No hash has this value. */
     static final long LACKING = -1;
 
-    /** Several times what it takes to read the largest store that etcd's documents recommend. */
+    /** Several times the time needed to hash the largest store that etcd recommends. */
     private static final Duration LIMIT = Duration.ofMinutes(2);
 
     private final Node node;
@@ -51,7 +51,7 @@ final class HashExchange {
         node.queries().serve(Topic.COMPACTION_HASH, this::lookUp);
     }
 
-    /** This member's own hash up to a revision, 0 for the newest; computed where all hashes are. */
+    /** Computes this member's hash up to a revision (0 for the latest) on the hash thread. */
     CompletableFuture<KvHash> own(long revision) {
         long begunNanos = System.nanoTime();
         try {
@@ -72,12 +72,12 @@ final class HashExchange {
     }
 
     /**
-     * Completes with this member's hash and those of all others who have one of the same changes.
+     * Completes with this member's hash and the comparable hashes of its peers.
      *
-     * @param topic {@link Topic#HASH} to have them computed, {@link Topic#COMPACTION_HASH} for those that are kept
+     * @param topic {@link Topic#HASH} for computed hashes, {@link Topic#COMPACTION_HASH} for those of a compaction
      */
     CompletableFuture<Comparison> compare(KvHash own, Topic topic) {
-        // Read after the hash was made, so that whoever has come as far has the revision.
+        // The index is read after the hash was computed, so a member that has applied it must have the revision.
         ByteBuffer question = ByteBuffer.allocate(3 * Long.BYTES)
                 .putLong(own.compactedRevision())
                 .putLong(own.revision())
@@ -136,7 +136,7 @@ final class HashExchange {
     private CompletableFuture<ByteBuffer> compute(MemberId from, ByteBuffer question) {
         long compacted = question.getLong();
         long revision = question.getLong();
-        // Looked at before the revision is, so that it cannot come in between.
+        // Read before hashing, so that a revision that is applied meanwhile is not reported as missing.
         boolean hasRevision = node.store().appliedIndex() >= question.getLong();
         if (node.store().compactedRevision() != compacted) {
             return CompletableFuture.completedFuture(nothing());
@@ -157,18 +157,18 @@ final class HashExchange {
     }
 
     /**
-     * What members have made of the same history. An immutable value.
+     * The members' hashes of the same history.
      *
-     * @param digests of those who could say
-     * @param members how many there are, with those who could not
+     * @param digests the hashes of the members that returned one
+     * @param members the size of the cluster
      */
     record Comparison(Map<MemberId, Long> digests, int members) {
-        /** In an alarm: it is not known which member is wrong. */
+        /** The member ID in an alarm when the corrupt member cannot be identified. */
         static final MemberId NOBODY_KNOWS = new MemberId(0);
 
         /**
-         * The members that are wrong, ascending: all that differ from a majority of the cluster. If they differ and
-         * there is no majority, {@link #NOBODY_KNOWS} alone.
+         * Returns the members that differ from a majority of the cluster, in ascending order. If hashes differ and
+         * there is no majority, returns only {@link #NOBODY_KNOWS}.
          */
         List<MemberId> wrong() {
             Map<Long, Integer> counts = new HashMap<>();

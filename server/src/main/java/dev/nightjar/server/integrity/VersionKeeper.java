@@ -21,16 +21,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sees to it that the cluster's version suits all members. The leader asks them for theirs: when the last one has a
- * newer one it raises the cluster's, and when all are back at the target of a downgrade it ends that. A member that is
- * too old for the cluster ends, as it would not understand the others.
- *
- * <p>Called by one thread again and again.
+ * Maintains the cluster version. The leader polls the members' versions: it raises the cluster version once all of them
+ * are newer, and completes a downgrade once all are at its target. A member that is older than the cluster version
+ * stops. Runs on the maintenance thread.
  */
 public final class VersionKeeper {
     private static final Logger LOG = LoggerFactory.getLogger(VersionKeeper.class);
 
-    /** However little is asked for: whoever is asked answers at once. */
     private static final Duration SHORTEST_PAUSE = Duration.ofMillis(100);
 
     private static final Duration ANSWER_LIMIT = Duration.ofSeconds(5);
@@ -41,7 +38,11 @@ public final class VersionKeeper {
     private MinorVersion known;
     private CompletableFuture<Void> asked = CompletableFuture.completedFuture(null);
 
-    /** @param version of etcd that this program has, with its patch */
+    /**
+     * Creates the monitor and starts to serve version queries.
+     *
+     * @param version the etcd version that this server implements, such as {@code 3.7.0}
+     */
     public VersionKeeper(Node node, String version) {
         this.node = node;
         this.version = version;
@@ -55,30 +56,30 @@ public final class VersionKeeper {
     private static MinorVersion parse(String version) {
         MinorVersion parsed = MinorVersion.parse(version);
         if (parsed == null) {
-            throw new IllegalArgumentException("no version: " + version);
+            throw new IllegalArgumentException("invalid version: " + version);
         }
         return parsed;
     }
 
-    /** Looks after it until the node ends. */
+    /** Schedules the periodic check. */
     public void begin(Duration pause) {
         node.every(pause.compareTo(SHORTEST_PAUSE) < 0 ? SHORTEST_PAUSE : pause, () -> {
             var _ = look();
         });
     }
 
-    /** Whether the cluster has gone on to a version that this member does not know. */
+    /** Returns whether this member is older than the cluster version. */
     public boolean isTooOld() {
         return own.compareTo(node.registries().version().minor()) < 0;
     }
 
-    /** What {@link #isTooOld} means, in etcd's words. */
+    /** Returns etcd's error message for a member that is too old. */
     public String complaint() {
-        return "invalid downgrade; server version is lower than determined cluster version: this one is " + version
-                + ", the cluster's " + node.registries().version().full();
+        return "invalid downgrade; server version is lower than determined cluster version: server version " + version
+                + ", cluster version " + node.registries().version().full();
     }
 
-    /** Completes when all members that this one asks have answered, or one has not. */
+    /** Runs one check; completes when all peers have responded or failed. */
     CompletableFuture<Void> look() {
         tellChange();
         if (isTooOld()) {
@@ -105,7 +106,7 @@ public final class VersionKeeper {
         }
     }
 
-    /** Completes when all have said their version and what follows from it is on its way, or when one has not. */
+    /** Queries all peers and proposes a new cluster version if their responses require one. */
     private CompletableFuture<Void> askAll() {
         long term = node.status().term();
         List<CompletableFuture<MinorVersion>> answers = new ArrayList<>();
@@ -121,11 +122,11 @@ public final class VersionKeeper {
                 .thenRun(() -> decide(
                         term, answers.stream().map(CompletableFuture::join).toList()))
                 .whenComplete((_, silence) -> {
-                    // Who cannot be reached may have any version: the next look may find it.
+                    // An unreachable member may have any version, so the decision waits for a later check.
                     if (silence != null) {
                         LOG.atDebug()
                                 .addKeyValue("error", silence.toString())
-                                .log("the versions of the members are not all known");
+                                .log("failed to get the versions of all members");
                     }
                 });
     }
@@ -150,7 +151,7 @@ public final class VersionKeeper {
     }
 
     private void submit(long term, MinorVersion decided) {
-        // Whether it got into the log, the next look sees.
+        // If the proposal fails, the next check repeats it.
         node.submitAsLeader(
                 term,
                 CommandType.CLUSTER_VERSION,

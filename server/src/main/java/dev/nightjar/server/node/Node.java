@@ -4,15 +4,18 @@
  */
 package dev.nightjar.server.node;
 
+import static dev.nightjar.server.node.NodeThreads.repeat;
+
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.common.TaskRunner;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.consensus.jraft.LogLoader;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.Applier;
 import dev.nightjar.core.apply.Applier.ApplyObserver;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.MemberChange;
@@ -25,23 +28,38 @@ import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchShard;
 import dev.nightjar.core.watch.WatchableStore;
 import dev.nightjar.core.watch.stats.WatchSurvey;
 import dev.nightjar.server.node.Watchdog.StorageFault;
+import dev.nightjar.server.node.datadir.Corruption;
 import dev.nightjar.server.node.datadir.DataDirectory;
 import dev.nightjar.server.node.datadir.Identity;
+import dev.nightjar.server.node.datadir.IdentityCheck;
 import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.datadir.NodeFiles;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
-import dev.nightjar.server.node.maintenance.Defragmentation;
+import dev.nightjar.server.node.maintenance.AutoCompaction;
+import dev.nightjar.server.node.maintenance.Defragmenter;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
+import dev.nightjar.server.node.maintenance.SnapshotTrigger;
+import dev.nightjar.server.node.maintenance.SpaceReclaimer;
+import dev.nightjar.server.node.maintenance.StoreMaintenance;
 import dev.nightjar.server.node.maintenance.StoreMaintenance.PhysicalCompaction;
-import dev.nightjar.server.node.membership.LastTransfer;
-import dev.nightjar.server.node.membership.SelfPublication;
+import dev.nightjar.server.node.maintenance.StoreQuota;
+import dev.nightjar.server.node.membership.MemberLifecycle;
+import dev.nightjar.server.node.membership.MembershipKeeper;
+import dev.nightjar.server.node.membership.MembershipRequests;
+import dev.nightjar.server.node.proposal.LeaseExpirer;
+import dev.nightjar.server.node.proposal.PendingProposals;
 import dev.nightjar.server.node.proposal.PendingWrite;
+import dev.nightjar.server.node.proposal.Proposer;
+import dev.nightjar.server.node.proposal.ReadBarrier;
+import dev.nightjar.server.node.proposal.RenewalRouter;
 import dev.nightjar.server.node.proposal.RenewalRouter.Renewals;
+import dev.nightjar.server.peer.EngineTransport;
 import dev.nightjar.server.peer.Handshake;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.peer.PeerQueries;
@@ -52,74 +70,114 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * One member: its files, its log, its state and the threads between them. Any thread may call it, unless a method says
- * otherwise.
+ * A running cluster member, the counterpart of etcd's {@code EtcdServer}. It wires the components together and is the
+ * facade through which the RPC services use them.
  *
- * <p>Writes go {@link #submit} → {@code ProposalBatcher} → {@code ProposalRouter} → {@link Consensus} of whoever leads
- * → {@link NodeStateMachine}; linearizable reads wait with {@link #afterReadBarrier}; everything else reads published
- * state.
+ * <p>Writes go through {@link #submit} into the Raft log and are applied by {@link NodeStateMachine}. Linearizable
+ * reads wait in {@link #afterReadBarrier}; all reads then use the published state directly. Thread-safe. A method that
+ * takes an event loop must be called on it, and calls back there.
  */
 public final class Node implements AutoCloseable {
-    private static final Duration SURVEY_TIMEOUT = Duration.ofSeconds(30);
+    private static final Logger LOG = LoggerFactory.getLogger(Node.class);
+    private static final Duration WATCH_STATS_TIMEOUT = Duration.ofSeconds(30);
 
-    private final NodeParts parts;
+    /** The period of most background checks; short compared with an election and with the shortest lease. */
+    private static final long TICK_MILLIS = 100;
+
+    private static final long TIMEOUT_CHECK_MILLIS = 500;
+
+    /** Lets the request that found corruption receive its error before the member stops. */
+    private static final long CORRUPTION_STOP_DELAY_MILLIS = 250;
+
+    private final NodeSettings settings;
+    private final NodeFiles files;
+    private final NodeThreads threads;
+    private final PeerNetwork network;
+    private final PeerQueries queries;
+    private final MaintenanceObserver observer;
+    private final CompletableFuture<Throwable> stopped = new CompletableFuture<>();
+    private final ResponseBudget responseBudget =
+            ResponseBudget.ofHeap(Runtime.getRuntime().maxMemory());
+    private final Registries registries;
+    private final WatchableStore watches;
+    private final WatchLoops watchShards;
+    private final StoreMaintenance maintenance;
+    private final NodeEvents events;
+    private final OperationCounts counts;
+    private final Consensus consensus;
+    private final IdentityCheck identityCheck;
+    private final Watchdog watchdog;
+    private final ReadBarrier readBarrier;
+    private final StoreQuota quota;
+    private final Proposer proposer;
+    private final LeaseExpirer leaseExpirer;
+    private final RenewalRouter renewals;
+    private final Defragmenter defragmenter;
+    private final MembershipKeeper reconciler;
+    private final MembershipRequests membership;
+    private final MemberLifecycle lifecycle;
     private volatile boolean closing;
 
-    private Node(NodeParts parts) {
-        this.parts = parts;
+    /** The receivers of a node's metrics. */
+    public record NodeObservers(
+            LogObserver log,
+            WatchObserver watch,
+            MaintenanceObserver maintenance,
+            ApplyObserver apply,
+            LoginObserver logins) {
+        public static final NodeObservers NONE = new NodeObservers(
+                LogObserver.NONE, WatchObserver.NONE, MaintenanceObserver.NONE, ApplyObserver.NONE, LoginObserver.NONE);
     }
 
     /**
-     * Opens the files and starts to take part in the log.
+     * Opens the data directory and joins the Raft group.
      *
-     * @param loops get a watch shard each
-     * @param network to the other members; is to live longer than the node
-     * @throws UnusableFilesException if the files cannot be used; nothing runs then
+     * @param eventLoops the event loops that serve clients; each gets a watch shard
+     * @param network must outlive the node
+     * @throws UnusableFilesException if the member's files cannot be used; nothing is left running
      */
-    public static Node start(NodeSettings settings, List<EventLoop> loops, PeerNetwork network, NodeObservers observers)
-            throws UnusableFilesException {
-        return start(settings, loops, network, MemberDisk.REAL, observers);
-    }
-
-    /** The same on a disk that may be another than the machine's own. */
     public static Node start(
-            NodeSettings settings, List<EventLoop> loops, PeerNetwork network, MemberDisk disk, NodeObservers observers)
+            NodeSettings settings,
+            List<EventLoop> eventLoops,
+            PeerNetwork network,
+            MemberDisk disk,
+            NodeObservers observers)
             throws UnusableFilesException {
         NodeThreads threads = new NodeThreads();
         NodeFiles files = null;
         Node node = null;
-        boolean begun = false;
+        boolean started = false;
         try {
+            DataDirectory directory =
+                    DataDirectory.open(settings.dataDirectory(), settings.logDirectory(), settings.identity());
             files = NodeFiles.open(
-                    settings,
+                    directory,
                     disk,
-                    (directory, reserve) -> LogLoader.start(
-                            consensusConfig(settings, directory, disk.log(reserve::makeRoom), observers)),
+                    logFiles -> consensusConfig(settings, directory, logFiles, observers),
                     threads.maintenance());
-            NodeParts parts = new NodeParts(settings, files, threads, network, observers);
-            node = new Node(parts);
-            new Housekeeping(parts).begin(loops);
-            begun = true;
+            node = new Node(settings, files, threads, network, observers);
+            node.startBackgroundTasks();
+            eventLoops.forEach(node.watchShards::open);
+            started = true;
             return node;
         } finally {
-            if (!begun) {
-                undo(node, threads, files);
+            if (node == null) {
+                threads.close();
+                if (files != null) {
+                    files.close();
+                }
+            } else if (!started) {
+                node.close();
             }
-        }
-    }
-
-    private static void undo(@Nullable Node node, NodeThreads threads, @Nullable NodeFiles files) {
-        if (node != null) {
-            node.close();
-            return;
-        }
-        threads.close();
-        if (files != null) {
-            files.close();
         }
     }
 
@@ -137,351 +195,387 @@ public final class Node implements AutoCloseable {
                 new ConsensusConfig.Instruments(System::nanoTime, observers.log(), disk));
     }
 
-    /** Whether a member still takes part, see {@link dev.nightjar.consensus.Membership#needs}. */
-    public boolean needs(MemberId member) {
-        return parts.consensus.membership().needs(member);
+    private Node(
+            NodeSettings settings, NodeFiles files, NodeThreads threads, PeerNetwork network, NodeObservers observers)
+            throws UnusableFilesException {
+        this.settings = settings;
+        this.files = files;
+        this.threads = threads;
+        this.network = network;
+        this.observer = observers.maintenance();
+        MemberId self = files.identity().memberId();
+        MvccStore store = files.store();
+        TaskRunner tasks = threads.tasks();
+        ScheduledExecutorService ticker = threads.ticker();
+        Duration election = settings.timing().election();
+        Proposer.Timeouts timeouts = new Proposer.Timeouts(election, settings.requestTimeout());
+
+        // The state machine.
+        registries = new Registries(store, files.leases(), observers.logins());
+        Lessor lessor = registries.lessor();
+        MemberRegistry members = registries.members();
+        maintenance = new StoreMaintenance(
+                store,
+                threads.maintenance(),
+                settings.compaction(),
+                stopped::complete,
+                files.reserve()::lend,
+                System::nanoTime,
+                observer);
+        events = new NodeEvents(
+                self, lessor, maintenance, start -> files.ledger().termStarted(start), stopped);
+        watches = new WatchableStore(store.changes(), settings.watchLimits(), observers.watch());
+        watchShards = new WatchLoops(watches, threads.history(), events::failed);
+        Applier applier = new Applier(store, watches, registries, responseBudget, observers.apply());
+        counts = applier.counts();
+        var pending = new PendingProposals(self, ThreadLocalRandom.current().nextLong(), responseBudget);
+        var stateMachine = new NodeStateMachine(store, applier, pending, events, threads.maintenance(), observer);
+
+        // Raft. Entries are applied from here on.
+        consensus = files.startLog(members, stateMachine, new EngineTransport(network));
+        identityCheck = new IdentityCheck(self, files.ledger(), members, events::leader, events::failed);
+        queries = new PeerQueries(network);
+        watchdog = new Watchdog(self, consensus, queries, files.reserve()::isFull, election);
+
+        // Reads and writes.
+        readBarrier = new ReadBarrier(consensus, tasks, stopped::isDone, timeouts.request());
+        quota = new StoreQuota(
+                files, registries, readBarrier, this::submit, watchdog::isClusterOutOfSpace, quotaBytes());
+        proposer = new Proposer(pending, consensus, lessor::timestamp, network, tasks, ticker, timeouts, quota);
+        leaseExpirer = new LeaseExpirer(lessor, System::nanoTime, proposer::submitAsLeader, ticker);
+        renewals = new RenewalRouter(lessor, consensus, proposer, queries, tasks, election);
+        defragmenter = new Defragmenter(files, maintenance, consensus, proposer, ticker, tasks, observer);
+
+        // Membership.
+        ThreadFactory worker = threads.named("nightjar-membership");
+        reconciler = new MembershipKeeper(self, consensus, members, network, proposer, worker, election);
+        membership = new MembershipRequests(self, consensus, members, network, queries, reconciler, tasks, timeouts);
+        lifecycle = new MemberLifecycle(identity(), consensus, members, network, proposer, ticker, stopped::complete);
     }
 
-    /** Completes when the member cannot go on, with the reason: the process has to end. */
-    public CompletableFuture<Throwable> stopped() {
-        return parts.events.stopped();
+    private void startBackgroundTasks() {
+        MvccStore store = store();
+        ScheduledExecutorService ticker = threads.ticker();
+        var _ = stopped.thenRun(proposer::close); // a failed member rejects writes even before it is closed
+        var _ = store.corruption().thenAccept(this::onCorruption);
+
+        events.setSnapshotTrigger(new SnapshotTrigger(
+                settings.snapshotCount(),
+                status().snapshotIndex(),
+                reconciler::isLogNeededByFollower,
+                consensus::snapshot));
+        maintenance.start();
+        new SpaceReclaimer(
+                        files.reserve(),
+                        maintenance::isMerging,
+                        store::sizeBytes,
+                        defragmenter::forceSnapshot,
+                        consensus::snapshot)
+                .start(threads.maintenance());
+        new AutoCompaction(
+                        settings.compaction(),
+                        ticker,
+                        System::nanoTime,
+                        store::publishedRevision,
+                        events::isLeader,
+                        proposer::submit)
+                .start();
+
+        long watchdogMillis = watchdog.interval().toMillis();
+        repeat(threads.watchdog(), watchdogMillis, watchdog::tick);
+        repeat(ticker, watchdogMillis, () -> quota.checkAdditions(counts.puts() + counts.leasesGranted(), ticker));
+        repeat(ticker, TICK_MILLIS, () -> quota.checkHeap(ticker));
+        repeat(ticker, TIMEOUT_CHECK_MILLIS, proposer::expirePending);
+        repeat(ticker, TICK_MILLIS, proposer::retryPending);
+        repeat(ticker, TICK_MILLIS, leaseExpirer::tick);
+        repeat(ticker, TICK_MILLIS, reconciler::tick);
+        repeat(ticker, TICK_MILLIS, lifecycle::tick);
     }
 
-    /**
-     * Tells all members this member's name and addresses, once there is a leader; completes when that is replicated
-     * and, unless it is a learner, its vote counts. Tries again until then.
-     *
-     * @param clientUrls to advertise
-     */
-    @SuppressWarnings("FutureReturnValueIgnored") // the callback is the whole reaction
+    /** Stops only this member, because a {@code CORRUPT} alarm would block writes on the healthy members too. */
+    private void onCorruption(CorruptStoreException cause) {
+        LOG.atError()
+                .addKeyValue("path", cause.file())
+                .addKeyValue("offset", cause.offset())
+                .addKeyValue("error", cause.what())
+                .addKeyValue("remedy", Corruption.REMEDY)
+                .log("found corrupt data; stopping this member");
+        var _ = threads.ticker()
+                .schedule(() -> events.failed(cause), CORRUPTION_STOP_DELAY_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    // ---- Life cycle
+
+    /** Replicates this member's name and client URLs once there is a leader; completes when it is ready to serve. */
     public CompletableFuture<Void> publishSelf(List<String> clientUrls) {
-        Member told = parts.settings.self().toBuilder()
+        Member attributes = settings.self().toBuilder()
                 .setID(identity().memberId().value())
                 .clearClientURLs()
                 .addAllClientURLs(clientUrls)
                 .build();
-        SelfPublication self = new SelfPublication(
-                told,
-                this::submit,
-                () -> isLearner() || parts.consensus.membership().isVoter(),
-                parts.threads.ticker());
-        parts.events
-                .led()
-                .thenCompose(_ -> parts.identityCheck.join())
-                .thenRunAsync(self::begin, parts.threads.ticker());
-        return self.published();
+        CompletableFuture<Void> published = new CompletableFuture<>();
+        var _ = events.firstLeader()
+                .thenCompose(_ -> identityCheck.join())
+                .thenRunAsync(() -> lifecycle.publish(attributes, published), threads.ticker());
+        return published;
     }
 
-    /** Hands a write to the log; on the write's loop. */
-    public void submit(PendingWrite write) {
-        write.subjectTo(parts.quota);
-        parts.batcher.submit(write);
+    /** Completes with the cause when the member has failed or was removed. The caller must then close it. */
+    public CompletableFuture<Throwable> stopped() {
+        return stopped;
     }
 
-    /** Hands a write of the member's own to the log; calls back on the ticker. */
-    public void submit(CommandType type, byte[] body, Consumer<Result> then) {
-        submit(PendingWrite.of(type, body, parts.threads.ticker(), then));
+    /** Fails the calls that wait for a physical compaction, which would delay a shutdown. */
+    public void stopWaiting() {
+        maintenance.failCompactionWaiters();
     }
 
-    /**
-     * Proposes a decision of the leader, which is appended in the given term or not at all; calls back on the ticker.
-     */
-    public void submitAsLeader(long term, CommandType type, byte[] body, Consumer<Result> then) {
-        parts.leaderProposals.propose(term, List.of(PendingWrite.of(type, body, parts.threads.ticker(), then)));
+    /** Transfers leadership before a shutdown, if possible. Blocks for at most the request timeout. */
+    public void handOver() {
+        lifecycle.tryTransferLeadership(settings.requestTimeout());
     }
 
-    /**
-     * Calls back, on the loop, when everything acknowledged before this call can be read here; with an error if that
-     * cannot be known. On the loop.
-     */
-    public void afterReadBarrier(Executor loop, Consumer<@Nullable ApiError> then) {
-        parts.readBarrier.await(loop, then);
-    }
-
-    /** The same with a timeout other than the request timeout. */
-    public void afterReadBarrier(Executor loop, Duration timeout, Consumer<@Nullable ApiError> then) {
-        parts.readBarrier.await(loop, timeout, then);
-    }
-
-    /**
-     * Whether a write of this cost is rejected because the store or the disks are full. If so, {@code rejected} gets
-     * the error, which is {@link ApiError#NO_SPACE} only once the alarm is committed. Both happen on the loop.
-     */
-    public boolean rejectsForSpace(long costBytes, Executor loop, Consumer<ApiError> rejected) {
-        return parts.quota.rejects(costBytes, loop, rejected);
-    }
-
-    /** Whether the disk of the store or of the log is full. */
-    public boolean isDiskFull() {
-        return parts.files.reserve().isFull();
-    }
-
-    /** Why this member cannot write, or null if it can. */
-    public @Nullable StorageFault storageFault() {
-        return parts.watchdog.fault();
-    }
-
-    /**
-     * A place for a client of this loop to wait until history is gone, to be had before it asks for that; null if too
-     * many wait.
-     */
-    public @Nullable PhysicalCompaction waitForCompaction(Executor loop) {
-        return parts.maintenance.newCompactionWaiter(loop);
-    }
-
-    /**
-     * Gives back all disk space that this member can do without. What lies in the file that is being written is had
-     * only if the log takes an entry; if not, the rest is.
-     *
-     * @param done is called on a thread of the node: with null, or with what went wrong
-     */
-    public void defragment(Consumer<@Nullable Exception> done) {
-        long begunNanos = System.nanoTime();
-        parts.observer.defragmenting();
-        new Defragmentation(parts.files, parts.events, parts.maintenance, parts.freshSnapshot(), parts.consensus)
-                .begin(parts.threads.ticker(), this::submit, problem -> {
-                    parts.observer.defragmented(System.nanoTime() - begunNanos);
-                    done.accept(problem);
-                });
-    }
-
-    /** Is told of hashes. */
-    public MaintenanceObserver observer() {
-        return parts.observer;
-    }
-
-    /** Where hashes are computed; refuses with an exception when too many wait. */
-    public Executor hashes() {
-        return parts.threads.hashes();
-    }
-
-    /** Whether long work is to be given up, as the member ends. */
+    /** Returns whether {@link #close} has been called, so that long tasks can abort. */
     public boolean isClosing() {
         return closing;
     }
 
-    /** The keys, for reading. */
+    /** Stops the member and closes its files. Writes that have not been applied fail with {@link ApiError#STOPPED}. */
+    @Override
+    public void close() {
+        closing = true;
+        files.reserve().close();
+        maintenance.close();
+        membership.close();
+        proposer.stopAccepting();
+        consensus.close();
+        proposer.close();
+        threads.close();
+        files.close();
+    }
+
+    // ---- Reads and writes
+
+    /** Proposes a write. Must be called on the write's event loop. */
+    public void submit(PendingWrite write) {
+        proposer.submitForClient(write);
+    }
+
+    /** Proposes a command of this member; calls back on the ticker. */
+    public void submit(CommandType type, byte[] body, Consumer<Result> callback) {
+        submit(PendingWrite.of(type, body, threads.ticker(), callback));
+    }
+
+    /** Proposes a command that is appended in the given term or not at all; calls back on the ticker. */
+    public void submitAsLeader(long term, CommandType type, byte[] body, Consumer<Result> callback) {
+        proposer.submitAsLeader(term, List.of(PendingWrite.of(type, body, threads.ticker(), callback)));
+    }
+
+    /** See {@link StoreQuota#rejectIfNoSpace}. */
+    public boolean rejectsForSpace(long costBytes, Executor eventLoop, Consumer<ApiError> onRejected) {
+        return quota.rejectIfNoSpace(costBytes, eventLoop, onRejected);
+    }
+
+    /** Calls back with null once all previously acknowledged writes are readable here, or with an error. */
+    public void afterReadBarrier(Executor eventLoop, Consumer<@Nullable ApiError> callback) {
+        readBarrier.await(eventLoop, callback);
+    }
+
+    /** Waits for a read barrier with a custom timeout. The caller must bound the number of its reads. */
+    public void afterReadBarrier(Executor eventLoop, Duration timeout, Consumer<@Nullable ApiError> callback) {
+        readBarrier.await(eventLoop, timeout, callback);
+    }
+
+    /** See {@link RenewalRouter#newRenewer}. */
+    public Renewals openRenewals(Executor eventLoop) {
+        return renewals.newRenewer(eventLoop);
+    }
+
+    /** See {@link StoreMaintenance#newCompactionWaiter}. */
+    public @Nullable PhysicalCompaction waitForCompaction(Executor eventLoop) {
+        return maintenance.newCompactionWaiter(eventLoop);
+    }
+
+    /** Reclaims disk space; calls back with null or the failure, on one of the node's threads. */
+    public void defragment(Consumer<@Nullable Exception> callback) {
+        defragmenter.defragment(events.leader() != null, callback);
+    }
+
+    // ---- Replicated state
+
     public MvccStore store() {
-        return parts.files.store();
+        return files.store();
+    }
+
+    public Registries registries() {
+        return registries;
     }
 
     public MemberRegistry members() {
-        return parts.registries.members();
+        return registries.members();
     }
 
     public AlarmRegistry alarms() {
-        return parts.registries.alarms();
+        return registries.alarms();
     }
 
-    /** The leases; any thread may renew them and look at them. */
     public Lessor lessor() {
-        return parts.registries.lessor();
+        return registries.lessor();
     }
 
-    /** Creates the way into the log for the lease renewals of one event loop. */
-    public Renewals openRenewals(Executor loop) {
-        return parts.renewals.open(loop);
+    /** Returns the watch shard that is confined to the given event loop. */
+    public WatchShard shardOf(EventLoop eventLoop) {
+        return watchShards.of(eventLoop);
     }
 
-    /** Leases that this member has ended for want of renewal. */
-    public long expiredLeases() {
-        return parts.leaseKeeper.expired();
-    }
+    // ---- Cluster
 
-    /** Users and roles, and what they may do. */
-    public Registries registries() {
-        return parts.registries;
-    }
-
-    /** Where passwords are hashed and compared; refuses with an exception when too many wait. */
-    public Executor passwords() {
-        return parts.threads.passwords();
-    }
-
-    /** Runs a task again and again that may read files. */
-    public void every(Duration pause, Runnable task) {
-        parts.threads.readEvery(Math.max(1, pause.toMillis()), task);
-    }
-
-    /** The thread that compacts the store and merges its segments. */
-    public ScheduledExecutorService maintenanceThread() {
-        return parts.threads.maintenance();
-    }
-
-    /** The watch shard of a loop; its methods are for that loop only. */
-    public WatchShard shardOf(EventLoop loop) {
-        return parts.watchLoops.of(loop);
-    }
-
-    /** Looks at the watchers of all loops; any thread. See {@link WatchableStore#survey}. */
-    public CompletableFuture<WatchSurvey> surveyWatches(int most) {
-        return parts.threads.tasks().orTimeout(parts.watches.survey(most), SURVEY_TIMEOUT);
-    }
-
-    /** Watchers that a connection may have. */
-    public int watchersPerConnection() {
-        return parts.settings.watchLimits().stream().watchersPerConnection();
-    }
-
-    /** Where long reads run; refuses with an exception when too many wait. */
-    public ExecutorService readers() {
-        return parts.threads.readers();
-    }
-
-    /** Where long messages become JSON, and JSON long messages. */
-    public Executor conversions() {
-        return parts.threads.conversions();
-    }
-
-    /** Where metrics are collected; refuses with an exception when too many wait. */
-    public Executor scrapes() {
-        return parts.threads.scrapes();
-    }
-
-    /** Who this member is. */
     public Identity identity() {
-        return parts.files.identity();
+        return files.identity();
     }
 
-    /** The check that peer connections have to pass. */
-    public Handshake handshake() {
-        return parts.identityCheck;
-    }
-
-    /** The store's limit in bytes. */
-    public long quotaBytes() {
-        return parts.settings.quotaBytes();
-    }
-
-    /** What results on their way to clients hold. */
-    public ResponseBudget answers() {
-        return parts.answers;
-    }
-
-    /** What was done to the keys. */
-    public OperationCounts counts() {
-        return parts.counts;
-    }
-
-    /** Hands leadership to another voter; completes when this member follows it. */
-    public CompletableFuture<Void> transferLeadership(MemberId target) {
-        return parts.consensus.transferLeadership(target);
-    }
-
-    /**
-     * Since when, on the clock of {@link System#nanoTime}, there has been a connection to another member without a
-     * break; 0 if there is none.
-     */
-    public long connectedSinceNanos(MemberId member) {
-        return parts.network.connectedSinceNanos(member);
-    }
-
-    /** What this member asks others, and they it. */
-    public PeerQueries queries() {
-        return parts.queries;
-    }
-
-    /** Changes the membership; completes once the change has taken effect, or with {@link Result.Failed}. */
-    public CompletableFuture<Result> changeMembers(MemberChange change) {
-        return parts.membership.submit(change);
-    }
-
-    /** Where this member stands in the log. */
     public ConsensusStatus status() {
-        return parts.consensus.status();
+        return consensus.status();
     }
 
-    /** The current term; cheap. */
+    /** Returns the term of the last leadership change; cheaper than {@link #status}. */
     public long term() {
-        return parts.events.leadership().term();
+        return events.term();
     }
 
-    /** Whether this member has no vote yet; cheap. */
     public boolean isLearner() {
-        Member self = members().find(identity().memberId().value());
-        return self == null ? parts.consensus.status().learner() : self.getIsLearner();
+        return lifecycle.isLearner();
     }
 
-    /** Whether lease renewals can reach a leader. A stalled follower still relays them, as that needs no disk. */
+    /** Returns whether a leader is known and this member is not stalled behind it. */
+    public boolean leaderKnown() {
+        return events.leader() != null && !watchdog.isLeftBehind();
+    }
+
+    /** Returns whether renewals can reach a leader. A stalled follower still relays them, as that needs no disk. */
     public boolean canRenewLeases() {
         if (leaderKnown()) {
             return true;
         }
-        MemberId leader = parts.consensus.status().leader();
+        MemberId leader = status().leader();
         return leader != null && !leader.equals(identity().memberId());
     }
 
-    /** Whether a leader is known and this member keeps up with it; cheap. */
-    public boolean leaderKnown() {
-        return parts.events.leadership().leader() != null && !parts.watchdog.isLeftBehind();
+    /** See {@link dev.nightjar.consensus.Membership#needs}. */
+    public boolean needs(MemberId member) {
+        return consensus.membership().needs(member);
     }
 
-    /** How often a leader has appeared, the first one included. */
-    public long leaderChanges() {
-        return parts.events.leaderChanges();
+    /** Changes the membership; completes once the change has taken effect, or with {@link Result.Failed}. */
+    public CompletableFuture<Result> changeMembers(MemberChange change) {
+        return membership.submit(change);
     }
 
-    /** Linearizable reads that no leader has confirmed in time. */
-    public long lateReads() {
-        return parts.readBarrier.late().sum();
+    /** Transfers leadership to another voter; completes when this member follows it. */
+    public CompletableFuture<Void> transferLeadership(MemberId target) {
+        return consensus.transferLeadership(target);
     }
 
-    /** How often such a read had to ask a leader again. */
-    public long repeatedReads() {
-        return parts.readBarrier.repeated().sum();
+    /** See {@link PeerNetwork#connectedSinceNanos}. */
+    public long connectedSinceNanos(MemberId member) {
+        return network.connectedSinceNanos(member);
     }
 
-    /** Writes waiting for their result. */
+    public PeerQueries queries() {
+        return queries;
+    }
+
+    /** Returns the check that peer connections must pass. */
+    public Handshake handshake() {
+        return identityCheck;
+    }
+
+    // ---- Limits, health and metrics
+
+    public long quotaBytes() {
+        return settings.quotaBytes();
+    }
+
+    public int watchersPerConnection() {
+        return settings.watchLimits().stream().watchersPerConnection();
+    }
+
+    public ResponseBudget answers() {
+        return responseBudget;
+    }
+
+    /** Returns whether the disk of the store or of the log is full. */
+    public boolean isDiskFull() {
+        return files.reserve().isFull();
+    }
+
+    /** Returns why this member cannot write, or null if it can. */
+    public @Nullable StorageFault storageFault() {
+        return watchdog.fault();
+    }
+
+    /** See {@link WatchableStore#survey}. */
+    public CompletableFuture<WatchSurvey> surveyWatches(int maxWatchers) {
+        return threads.tasks().orTimeout(watches.survey(maxWatchers), WATCH_STATS_TIMEOUT);
+    }
+
+    public MaintenanceObserver observer() {
+        return observer;
+    }
+
+    public OperationCounts counts() {
+        return counts;
+    }
+
     public int pendingWrites() {
-        return parts.batcher.pending();
+        return proposer.pendingWrites();
     }
 
-    /** Whoever waits for history to be gone is told that the member stops; what is under way goes on. */
-    public void stopWaiting() {
-        parts.maintenance.failCompactionWaiters();
+    /** Returns the number of leader changes, including the first election. */
+    public long leaderChanges() {
+        return events.leaderChanges();
     }
 
-    /** Lets another member lead, if there is one, before this one stops; waits for that. */
-    public void handOver() {
-        new LastTransfer(
-                        parts.consensus,
-                        identity().memberId(),
-                        this::connectedSinceNanos,
-                        parts.settings.requestTimeout())
-                .make();
+    public long expiredLeases() {
+        return leaseExpirer.expiredCount();
     }
 
-    /** Stops: no further write is taken, what is in the log already is applied as far as it has come. */
-    @Override
-    public void close() {
-        closing = true;
-        parts.files.reserve().close();
-        parts.maintenance.close();
-        parts.membership.close();
-        parts.batcher.close();
-        parts.consensus.close();
-        parts.router.close();
-        parts.threads.close();
-        parts.files.close();
+    public long lateReads() {
+        return readBarrier.timeoutCount();
     }
 
-    /**
-     * Who is told of a node's work.
-     *
-     * @param log of writes and syncs of the log
-     * @param watch of streams, watchers and events
-     * @param maintenance of the store's own work
-     * @param apply of commands that were carried out
-     * @param logins of users who log in, and of those who can no longer
-     */
-    public record NodeObservers(
-            LogObserver log,
-            WatchObserver watch,
-            MaintenanceObserver maintenance,
-            ApplyObserver apply,
-            LoginObserver logins) {
-        /** Nobody. */
-        public static final NodeObservers NONE = new NodeObservers(
-                LogObserver.NONE, WatchObserver.NONE, MaintenanceObserver.NONE, ApplyObserver.NONE, LoginObserver.NONE);
+    public long repeatedReads() {
+        return readBarrier.retryCount();
+    }
+
+    // ---- Executors. See NodeThreads for their limits; a full queue throws RejectedExecutionException.
+
+    public ExecutorService readers() {
+        return threads.readers();
+    }
+
+    public Executor hashes() {
+        return threads.hashes();
+    }
+
+    public Executor passwords() {
+        return threads.passwords();
+    }
+
+    public Executor conversions() {
+        return threads.json();
+    }
+
+    public Executor scrapes() {
+        return threads.scrapes();
+    }
+
+    public ScheduledExecutorService maintenanceThread() {
+        return threads.maintenance();
+    }
+
+    /** Runs a task periodically on the maintenance thread, where it may read files. */
+    public void every(Duration delay, Runnable task) {
+        repeat(threads.maintenance(), Math.max(1, delay.toMillis()), task);
     }
 }

@@ -7,133 +7,90 @@ package dev.nightjar.server.node;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.lease.Lessor;
-import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.node.datadir.Corruption;
 import dev.nightjar.server.node.datadir.MemberLostException;
-import dev.nightjar.server.node.datadir.PeerHello;
+import dev.nightjar.server.node.datadir.PeerHello.TermStart;
 import dev.nightjar.server.node.maintenance.SnapshotTrigger;
 import dev.nightjar.server.node.maintenance.StoreMaintenance;
-import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What happens to a member besides its entries: leaders come and go, snapshots and compactions fall due, it fails. The
- * apply thread reports, any thread asks.
+ * Reacts to the state machine's events: it tracks leadership, starts and stops the lease clock, triggers maintenance
+ * and stops the member after a failure. Events arrive on the apply thread; the getters are thread-safe.
  */
-public final class NodeEvents implements NodeStateMachine.Listener {
+final class NodeEvents implements NodeStateMachine.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(NodeEvents.class);
 
     private final MemberId self;
-    private final MvccStore store;
     private final Lessor lessor;
     private final StoreMaintenance maintenance;
-    private final CompletableFuture<Void> led = new CompletableFuture<>();
+    private final Consumer<TermStart> termListener;
     private final CompletableFuture<Throwable> stopped;
-    private long compactedRevision;
-    private volatile long leaderChanges;
+    private final CompletableFuture<Void> firstLeader = new CompletableFuture<>();
+    private final AtomicLong leaderChanges = new AtomicLong();
     private volatile ConsensusStatus leadership = new ConsensusStatus(0, null, false, false, 0, 0, 0);
-    private volatile @Nullable SnapshotTrigger snapshots;
-    private volatile Consumer<PeerHello.TermStart> termListener = _ -> {};
-    private final Queue<CompletableFuture<Void>> sealing = new ConcurrentLinkedQueue<>();
+    private volatile @Nullable SnapshotTrigger snapshotTrigger;
 
-    /** @param stopped is completed with the reason when the member cannot go on */
     NodeEvents(
             MemberId self,
-            MvccStore store,
             Lessor lessor,
             StoreMaintenance maintenance,
+            Consumer<TermStart> termListener,
             CompletableFuture<Throwable> stopped) {
         this.self = self;
-        this.store = store;
         this.lessor = lessor;
         this.maintenance = maintenance;
+        this.termListener = termListener;
         this.stopped = stopped;
-        this.compactedRevision = store.compactedRevision();
     }
 
-    /** Sets the receiver of {@link #termStarted}. */
-    void onTermStarted(Consumer<PeerHello.TermStart> listener) {
-        termListener = listener;
+    /** Enables automatic snapshots. The trigger can be created only after Raft has started. */
+    void setSnapshotTrigger(SnapshotTrigger trigger) {
+        snapshotTrigger = trigger;
     }
 
     @Override
-    public void termStarted(PeerHello.TermStart start) {
+    public void termStarted(TermStart start) {
         termListener.accept(start);
-    }
-
-    /** From now on snapshots are taken. */
-    void takeSnapshots(SnapshotTrigger trigger) {
-        snapshots = trigger;
-    }
-
-    /**
-     * The store's files are to end at the next entry, so that all of what they hold can be packed. Any thread; whoever
-     * asks has an entry on its way, which also bounds how many ask.
-     *
-     * @return completes, on the apply thread, when they do
-     */
-    public CompletableFuture<Void> sealAtNextEntry() {
-        CompletableFuture<Void> sealed = new CompletableFuture<>();
-        sealing.add(sealed);
-        return sealed;
     }
 
     @Override
     public void applied(long index, long bytes) {
-        sealIfAsked();
-        SnapshotTrigger trigger = snapshots;
+        maintenance.onApplied();
+        SnapshotTrigger trigger = snapshotTrigger;
         if (trigger != null) {
-            trigger.applied(index, bytes);
-        }
-        if (store.compactedRevision() != compactedRevision) {
-            compactedRevision = store.compactedRevision();
-            maintenance.scheduleCompaction();
-        }
-    }
-
-    private void sealIfAsked() {
-        CompletableFuture<Void> first = sealing.poll();
-        if (first != null) {
-            store.cut();
-            for (CompletableFuture<Void> sealed = first; sealed != null; sealed = sealing.poll()) {
-                sealed.complete(null);
-            }
+            trigger.onApplied(index, bytes);
         }
     }
 
     @Override
     public void leaderChanged(ConsensusStatus status) {
-        if (status.leader() != null && !status.leader().equals(leadership.leader())) {
-            // One writer; in between there may have been none, and then the same one counts again.
-            long before = leaderChanges;
-            leaderChanges = before + 1;
-        }
-        if (status.leading() && lessor.leaderTerm() != status.term()) {
-            lessor.lead(status.term(), System::nanoTime);
-        } else if (!status.leading()) {
-            lessor.follow();
-        }
-        tellLeader(leadership.leader(), status);
-        leadership = status;
-        if (status.leader() != null) {
-            led.complete(null);
-        }
-    }
-
-    /** In etcd's words, which tools look for. */
-    private void tellLeader(@Nullable MemberId before, ConsensusStatus status) {
+        MemberId previous = leadership.leader();
         MemberId leader = status.leader();
-        if (leader == null && before != null) {
-            LOG.info("raft.node: {} lost leader {} at term {}", self, before, status.term());
-        } else if (leader != null && before == null) {
+        if (leader != null && !leader.equals(previous)) {
+            leaderChanges.incrementAndGet();
+        }
+        if (!status.leading()) {
+            lessor.follow();
+        } else if (lessor.leaderTerm() != status.term()) {
+            lessor.lead(status.term(), System::nanoTime);
+        }
+        // These are etcd's messages, which tools search for.
+        if (leader == null && previous != null) {
+            LOG.info("raft.node: {} lost leader {} at term {}", self, previous, status.term());
+        } else if (leader != null && previous == null) {
             LOG.info("raft.node: {} elected leader {} at term {}", self, leader, status.term());
-        } else if (leader != null && !leader.equals(before)) {
-            LOG.info("raft.node: {} changed leader from {} to {} at term {}", self, before, leader, status.term());
+        } else if (leader != null && !leader.equals(previous)) {
+            LOG.info("raft.node: {} changed leader from {} to {} at term {}", self, previous, leader, status.term());
+        }
+        leadership = status;
+        if (leader != null) {
+            firstLeader.complete(null);
         }
     }
 
@@ -141,32 +98,34 @@ public final class NodeEvents implements NodeStateMachine.Listener {
     public void failed(Throwable failure) {
         if (!stopped.isDone()) {
             Throwable cause = MemberLostException.explain(failure);
-            // Log first, as the process may end at once.
+            // Log first, because the process may exit as soon as the future completes.
             LOG.atError()
                     .setCause(cause)
                     .addKeyValue("error", Corruption.describe(cause))
-                    .log("the member cannot go on");
+                    .log("stopping member after a fatal error");
             stopped.complete(cause);
         }
     }
 
-    /** The newest change of leader or term. */
-    public ConsensusStatus leadership() {
-        return leadership;
+    @Nullable
+    MemberId leader() {
+        return leadership.leader();
     }
 
-    /** How often a leader has appeared, the first one included. */
+    boolean isLeader() {
+        return leadership.leading();
+    }
+
+    long term() {
+        return leadership.term();
+    }
+
     long leaderChanges() {
-        return leaderChanges;
+        return leaderChanges.get();
     }
 
-    /** Completes when a leader is known. */
-    CompletableFuture<Void> led() {
-        return led;
-    }
-
-    /** Completes when the member cannot go on. */
-    CompletableFuture<Throwable> stopped() {
-        return stopped;
+    /** Completes when a leader is known for the first time. */
+    CompletableFuture<Void> firstLeader() {
+        return firstLeader;
     }
 }

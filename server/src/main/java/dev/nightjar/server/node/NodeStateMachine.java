@@ -8,7 +8,6 @@ import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.StateMachine;
-import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Applier;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.MvccStore;
@@ -17,12 +16,7 @@ import dev.nightjar.core.storage.RecordStore.PendingCheckpoint;
 import dev.nightjar.core.storage.log.Checkpoint;
 import dev.nightjar.server.node.datadir.PeerHello;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
-import dev.nightjar.server.node.proposal.Completions;
-import dev.nightjar.server.node.proposal.ForwardedEntry;
-import dev.nightjar.server.node.proposal.LeaderProposals;
-import dev.nightjar.server.node.proposal.OwnEntries;
-import dev.nightjar.server.node.proposal.PendingWrite;
-import dev.nightjar.server.node.proposal.ProposalBatch;
+import dev.nightjar.server.node.proposal.PendingProposals;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -38,22 +32,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What the log drives: feeds entries to the {@link Applier}, commits them in frames of bounded size and sends the
- * results back to the loops. Owned by the apply thread.
- *
- * <p>Next on a write's way: {@link Applier}.
+ * The apply loop, like etcd's {@code applyAll}: passes committed entries to the {@link Applier}, commits them to the
+ * store in frames of bounded size, and delivers the results. It also saves and installs Raft snapshots. Confined to the
+ * apply thread.
  */
 final class NodeStateMachine implements StateMachine {
     private static final Logger LOG = LoggerFactory.getLogger(NodeStateMachine.class);
 
     /**
-     * From how many bytes on a frame of the store is written: enough to share its costs, small enough not to wait for.
+     * A frame is committed once it reaches this size, which amortizes the write without delaying results noticeably.
      */
     private static final long FRAME_BYTES = 1 << 20;
 
-    /** Hears of what the log reports besides entries; on the apply thread. */
+    /** Receives the events of the state machine on the apply thread. */
     interface Listener {
-        /** Entries up to {@code index} are applied, the last ones of so many bytes in one go. */
+        /**
+         * Entries up to {@code index} are committed to the store; {@code bytes} is their size since the previous call.
+         */
         void applied(long index, long bytes);
 
         /** The first command of a term is about to be applied. */
@@ -61,39 +56,35 @@ final class NodeStateMachine implements StateMachine {
 
         void leaderChanged(ConsensusStatus status);
 
-        /** The member cannot go on. */
+        /** Raft or the state machine has failed, and the member must stop. */
         void failed(Throwable cause);
     }
 
     private final MvccStore store;
     private final Applier applier;
+
+    private final PendingProposals proposals;
+
     private final Listener listener;
-    private final Completions completions;
     private final Executor maintenance;
     private final MaintenanceObserver observer;
-    private final OwnEntries own;
-    private final List<ProposalBatch> ended = new ArrayList<>();
     private long entryBytes;
     private volatile Applied lastApplied;
 
-    /**
-     * @param own tells who waits for an entry
-     * @param maintenance makes the copies for snapshots, so that writes do not wait for them
-     */
+    /** @param maintenance completes snapshots in the background, so that writes do not wait for them */
     NodeStateMachine(
             MvccStore store,
             Applier applier,
-            OwnEntries own,
+            PendingProposals proposals,
             Listener listener,
             Executor maintenance,
             MaintenanceObserver observer) {
-        this.own = own;
         this.store = store;
         this.applier = applier;
+        this.proposals = proposals;
         this.listener = listener;
         this.maintenance = maintenance;
         this.observer = observer;
-        this.completions = new Completions(applier.answers());
         this.lastApplied = new Applied(store.appliedIndex(), store.appliedTerm());
     }
 
@@ -102,12 +93,7 @@ final class NodeStateMachine implements StateMachine {
         try {
             applyAll(entries);
         } catch (RuntimeException | Error e) {
-            // The member stops here. Nobody else knows these proposals any more; what became of them is open.
-            for (ProposalBatch batch : ended) {
-                batch.fail(ApiError.STOPPED);
-                batch.end();
-            }
-            ended.clear();
+            proposals.failClaimed();
             throw e;
         }
     }
@@ -117,20 +103,13 @@ final class NodeStateMachine implements StateMachine {
         long term = lastApplied.term();
         while (entries.next()) {
             entryBytes += entries.command().remaining();
-            if (entries.proposal() instanceof ForwardedEntry forwarded) {
-                forwarded.committed();
-            }
-            ProposalBatch batch = own.applied(entries.command());
-            if (batch != null) {
-                ended.add(batch);
-            }
+            Consumer<Result> results = proposals.claim(entries.command(), entries.proposal());
             if (entries.index() <= store.appliedIndex()) {
-                if (batch != null) {
+                if (results != null) {
                     throw new IllegalStateException("entry " + entries.index()
-                            + " is new, though the store is at entry " + store.appliedIndex() + " already");
+                            + " is new, but the store has already applied entry " + store.appliedIndex());
                 }
-                // The store is ahead of the log's replay: this entry is in it already.
-                continue;
+                continue; // replay of an entry that the store already contains
             }
             if (entries.term() != term) {
                 CRC32C checksum = new CRC32C();
@@ -140,12 +119,10 @@ final class NodeStateMachine implements StateMachine {
             }
             index = entries.index();
             term = entries.term();
-            if (entries.proposal() instanceof LeaderProposals.Entry(List<PendingWrite> writes)) {
-                applier.apply(index, entries.command(), collector(writes));
-            } else if (batch == null) {
+            if (results == null) {
                 applier.apply(index, entries.command());
             } else {
-                applier.apply(index, entries.command(), collector(batch.writes()));
+                applier.apply(index, entries.command(), results);
             }
             if (store.uncommittedBytes() >= FRAME_BYTES) {
                 commit(index, term);
@@ -157,25 +134,14 @@ final class NodeStateMachine implements StateMachine {
         }
     }
 
-    private Consumer<Result> collector(List<PendingWrite> pending) {
-        Iterator<PendingWrite> writes = pending.iterator();
-        long turnNanos = System.nanoTime();
-        return result -> {
-            PendingWrite write = writes.next();
-            write.applied(turnNanos);
-            completions.add(write, result);
-        };
-    }
-
     private void commit(long index, long term) {
         long startNanos = System.nanoTime();
         applier.commit(index, term);
         lastApplied = new Applied(index, term);
         observer.committed(System.nanoTime() - startNanos);
-        completions.dispatch();
+        proposals.dispatchResults();
         applier.wakeWatches();
-        ended.forEach(ProposalBatch::end);
-        ended.clear();
+        proposals.releaseClaimed();
         listener.applied(index, entryBytes);
         entryBytes = 0;
     }
@@ -203,7 +169,7 @@ final class NodeStateMachine implements StateMachine {
 
     @Override
     public void loadSnapshot(Path directory, long lastIncludedIndex) throws IOException {
-        // Not the engine's index: what lies between the two are entries of its own, which the store never sees.
+        // Compare the snapshot's applied index, not lastIncludedIndex, which also covers JRaft's internal entries.
         FrameInfo end = Checkpoint.endOf(FileSystem.real(), directory);
         requireSameHistory(end, directory);
         long snapshotEnd = end.appliedIndex();
@@ -218,7 +184,7 @@ final class NodeStateMachine implements StateMachine {
             observer.installed(System.nanoTime() - startNanos);
         }
         lastApplied = new Applied(store.appliedIndex(), store.appliedTerm());
-        own.passedOver();
+        proposals.onSnapshotInstalled();
         applier.wakeWatches();
         LOG.atInfo()
                 .addKeyValue("snapshot-index", snapshotEnd)

@@ -18,166 +18,131 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The threads of a member besides its loops and those of the log. Closed by whoever started the node. */
-public final class NodeThreads implements AutoCloseable {
+/**
+ * The thread pools of a member, apart from the event loops and JRaft's threads. Each kind of work has its own pool, so
+ * that a backlog of one cannot starve another.
+ */
+final class NodeThreads implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeThreads.class);
 
-    /** Long reads at a time: they are page faults and copies, so more would only take the processor from the loops. */
-    static final int READERS = 2;
+    /** Long reads are mostly page faults and copying; more threads would only take CPU time from the event loops. */
+    static final int READER_THREADS = 2;
 
-    /** Long reads that wait; one more is refused, as nobody waits that long for an answer. */
-    static final int QUEUED_READS = 10_000;
+    private static final int HISTORY_THREADS = 2;
 
-    /** Scans of the history at a time; each loop has at most three waiting, so that their queue is short. */
-    private static final int SCANS = 2;
+    /** A CPU-bound pool gets half of the processors. */
+    private static final int CPU_BOUND_THREADS =
+            Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
 
-    /** Scrapes that wait: some scrapers at short intervals; who finds the queue full asks again soon anyway. */
-    static final int QUEUED_SCRAPES = 16;
+    static final int MAX_QUEUED_READS = 10_000;
+    static final int MAX_QUEUED_SCRAPES = 16;
+    static final int MAX_QUEUED_HASHES = 64;
 
-    /** Hashes that wait: each reads the whole history, so nobody waits for more. */
-    static final int QUEUED_HASHES = 64;
+    /** A thread checks about twenty passwords per second, so a login waits a few seconds at most. */
+    private static final int MAX_QUEUED_PASSWORDS = 100 * CPU_BOUND_THREADS;
 
-    /** For a kind of work that does nothing but compute: it leaves half of the processors to all else. */
-    private static final int COMPUTING = Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
-
-    /** Passwords that wait, at about twenty a second for each thread: who logs in waits no longer than some seconds. */
-    static final int QUEUED_PASSWORDS = 100 * COMPUTING;
-
-    private static final long STOP_SECONDS = 10;
+    private static final long SHUTDOWN_TIMEOUT_SECONDS = 10;
 
     private final ThreadTracker tracker = new ThreadTracker();
     private final TaskRunner tasks = new TaskRunner(tracker, "nightjar-node");
-    private final ExecutorService readers;
-    private final ExecutorService history;
-    private final ExecutorService scrapes;
-    private final ExecutorService hashes;
-    private final ExecutorService passwords;
-    private final ExecutorService conversions;
-    private final ScheduledExecutorService maintenance;
-    private final ScheduledExecutorService ticker;
-    private final ScheduledExecutorService watchdog;
+    private final ExecutorService readers = bounded(READER_THREADS, MAX_QUEUED_READS, "nightjar-reader");
+    private final ExecutorService scrapes = bounded(1, MAX_QUEUED_SCRAPES, "nightjar-scrape");
+    private final ExecutorService hashes = bounded(1, MAX_QUEUED_HASHES, "nightjar-hash");
+    private final ExecutorService passwords = bounded(CPU_BOUND_THREADS, MAX_QUEUED_PASSWORDS, "nightjar-password");
+    private final ExecutorService history = Executors.newFixedThreadPool(HISTORY_THREADS, named("nightjar-history"));
+    private final ExecutorService json = Executors.newFixedThreadPool(CPU_BOUND_THREADS, named("nightjar-json"));
+    private final ScheduledExecutorService maintenance = scheduled("nightjar-maintenance");
+    private final ScheduledExecutorService ticker = scheduled("nightjar-ticker");
+    private final ScheduledExecutorService watchdog = scheduled("nightjar-watchdog");
 
-    NodeThreads() {
-        this.readers = bounded(READERS, QUEUED_READS, "nightjar-reader");
-        this.scrapes = bounded(1, QUEUED_SCRAPES, "nightjar-scrape");
-        this.hashes = bounded(1, QUEUED_HASHES, "nightjar-hash");
-        this.passwords = bounded(COMPUTING, QUEUED_PASSWORDS, "nightjar-password");
-        this.history = Executors.newFixedThreadPool(SCANS, named("nightjar-history"));
-        this.conversions = Executors.newFixedThreadPool(COMPUTING, named("nightjar-json"));
-        this.maintenance = timed("nightjar-maintenance");
-        this.ticker = timed("nightjar-ticker");
-        this.watchdog = timed("nightjar-watchdog");
-    }
-
-    /** Long reads of clients; refuses when too many wait. */
+    /** Runs the long reads of clients. */
     ExecutorService readers() {
         return readers;
     }
 
-    /** Scans for watchers that are behind: apart from the clients' reads, which may fill their own queue. */
+    /** Runs the history scans of unsynced watchers. The watch shards bound how many are queued. */
     ExecutorService history() {
         return history;
     }
 
-    /** Collects the metrics: apart from the clients' reads, so that a busy server can still be looked at. */
+    /** Collects metrics. */
     ExecutorService scrapes() {
         return scrapes;
     }
 
-    /** Digests of the history, one at a time and apart from the clients' reads, as each reads everything. */
+    /** Hashes the store, one request at a time. */
     ExecutorService hashes() {
         return hashes;
     }
 
-    /** Hashes of passwords, each some hundredths of a second of work on purpose. */
+    /** Hashes and verifies passwords. */
     ExecutorService passwords() {
         return passwords;
     }
 
-    /** Where long messages become JSON, and JSON long messages. A call has two tasks here at most, so all may wait. */
-    ExecutorService conversions() {
-        return conversions;
+    /** Converts large messages to and from JSON. The queue needs no bound, as a call has at most two tasks in it. */
+    ExecutorService json() {
+        return json;
     }
 
-    /** Compaction and syncs of the store, and what else reads or writes files now and then. */
+    /** Runs compaction, syncs and other background file I/O. */
     ScheduledExecutorService maintenance() {
         return maintenance;
     }
 
-    /** Timeouts and blocking tasks, which must not wait for a ticker that a hung disk has blocked. */
-    public TaskRunner tasks() {
-        return tasks;
-    }
-
-    /** Timers; their tasks are short. */
+    /** Runs short periodic tasks. A hung disk can block this thread on one of JRaft's locks. */
     ScheduledExecutorService ticker() {
         return ticker;
     }
 
-    /** Runs a short task again and again on the ticker, also if it fails: else leases, say, would never end again. */
-    void every(long millis, Runnable task) {
-        every(ticker, millis, task);
+    /** Runs only the {@link Watchdog}, which must continue while the ticker is blocked. */
+    ScheduledExecutorService watchdog() {
+        return watchdog;
     }
 
-    /**
-     * The same on a thread that runs nothing else, because a hung disk can block the ticker on one of JRaft's locks.
-     */
-    void watchEvery(long millis, Runnable task) {
-        every(watchdog, millis, task);
+    /** Runs blocking tasks, and timeouts that must fire while the ticker is blocked. */
+    TaskRunner tasks() {
+        return tasks;
     }
 
-    /** The same for a task that reads files, which may take long: beside the ticker. */
-    void readEvery(long millis, Runnable task) {
-        every(maintenance, millis, task);
+    /** Returns a factory of threads that {@link #close} waits for. */
+    ThreadFactory named(String name) {
+        return tracker.factory(name);
     }
 
-    @SuppressWarnings("FutureReturnValueIgnored") // ends with the executor
-    private static void every(ScheduledExecutorService executor, long millis, Runnable task) {
-        Runnable lasting = () -> {
+    /** Runs a task with a fixed delay until the executor is shut down. A failure is logged and does not cancel it. */
+    static void repeat(ScheduledExecutorService executor, long delayMillis, Runnable task) {
+        Runnable guarded = () -> {
             try {
                 task.run();
             } catch (RuntimeException | Error e) {
                 LOG.atError().setCause(e).log("a periodic task failed");
             }
         };
-        executor.scheduleWithFixedDelay(lasting, millis, millis, TimeUnit.MILLISECONDS);
+        var _ = executor.scheduleWithFixedDelay(guarded, delayMillis, delayMillis, TimeUnit.MILLISECONDS);
     }
 
-    private ExecutorService bounded(int threads, int queued, String name) {
+    private ExecutorService bounded(int threads, int maxQueued, String name) {
         return new ThreadPoolExecutor(
-                threads,
-                threads,
-                0,
-                TimeUnit.SECONDS,
-                new LinkedBlockingQueue<>(queued),
-                named(name),
-                new ThreadPoolExecutor.AbortPolicy());
+                threads, threads, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(maxQueued), named(name));
     }
 
-    /** What is due later is not waited for in {@link #close}. */
-    private ScheduledExecutorService timed(String name) {
+    private ScheduledExecutorService scheduled(String name) {
         ScheduledThreadPoolExecutor executor = new ScheduledThreadPoolExecutor(1, named(name));
         executor.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
         return executor;
     }
 
-    /** Creates threads that {@link #close} waits for. */
-    public ThreadFactory named(String name) {
-        return tracker.factory(name);
-    }
-
-    /** Stops all threads; what is running ends first. */
+    /** Cancels delayed tasks and waits for the others and for all threads to finish. */
     @Override
     public void close() {
-        List<ExecutorService> all =
-                List.of(watchdog, ticker, maintenance, readers, history, scrapes, hashes, passwords, conversions);
-        for (ExecutorService executor : all) {
-            executor.shutdown();
-        }
+        List<ExecutorService> executors =
+                List.of(watchdog, ticker, maintenance, readers, history, scrapes, hashes, passwords, json);
+        executors.forEach(ExecutorService::shutdown);
         tasks.close();
         try {
-            for (ExecutorService executor : all) {
-                if (!executor.awaitTermination(STOP_SECONDS, TimeUnit.SECONDS)) {
+            for (ExecutorService executor : executors) {
+                if (!executor.awaitTermination(SHUTDOWN_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
                     executor.shutdownNow();
                 }
             }

@@ -12,12 +12,14 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds activities that are blocked: they stay in one step and use next to no CPU time. A long computation, such as a
- * large delete, is not a stall. Time is counted in samples, so a pause of the whole process does not count either. Not
+ * Detects activities that are blocked: they stay in one step and use almost no CPU time. A long computation, such as a
+ * large delete, is not a stall. Time is counted in samples, so neither is a pause of the whole process. Not
  * thread-safe.
  */
 final class StallDetector {
-    /** A thread that runs for less than this fraction of the time is blocked; retrying on a full disk takes less. */
+    /**
+     * A thread that runs for less than one twentieth of the time is blocked. Retrying on a full disk stays below that.
+     */
     private static final int MIN_CPU_SHARE_DIVISOR = 20;
 
     private final List<Tracker> trackers;
@@ -27,10 +29,10 @@ final class StallDetector {
     private int samplesUntilFast;
 
     /**
-     * @param activities a cause comes before the activities that wait for it
-     * @param interval between calls of {@link #sample}
-     * @param samplesToStall how many samples in a row must find an activity blocked
-     * @param cpuNanos the CPU time of a thread, see {@link #cpuNanos}
+     * @param activities ordered so that a cause precedes the activities that wait for it
+     * @param interval the delay between calls of {@link #sample}
+     * @param samplesToStall how many consecutive samples must find an activity blocked
+     * @param cpuNanos returns the CPU time of a thread
      */
     StallDetector(List<Activity> activities, Duration interval, int samplesToStall, ToLongFunction<Thread> cpuNanos) {
         this.trackers = activities.stream().map(Tracker::new).toList();
@@ -63,8 +65,8 @@ final class StallDetector {
     }
 
     /**
-     * Whether an activity was recently blocked for half as long as a stall. A slow member is no better than a stalled
-     * leader; the margin keeps leadership from circling among members whose disks are about equally slow.
+     * Returns whether an activity was recently blocked for half as long as a stall. A slow member is not accepted as a
+     * successor, which keeps leadership from circling among members whose disks are about equally slow.
      */
     boolean isSlow() {
         return samplesUntilFast > 0;

@@ -16,10 +16,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * The watch shards, one for each event loop, which alone runs it.
+ * The watch shards, each confined to one event loop.
  *
- * <p>A shard's tasks wait for the loop's next round: a timer lets answers that are queued and sockets that are ready go
- * first, so that a key with many watchers does not hold up the writes to it.
+ * <p>A shard's tasks are scheduled as timers, so they run after the event loop's queued responses and ready sockets. A
+ * key with many watchers therefore does not delay the writes to it.
  */
 final class WatchLoops {
     private final WatchableStore watches;
@@ -28,9 +28,9 @@ final class WatchLoops {
     private final IdentityHashMap<EventLoop, WatchShard> shards = new IdentityHashMap<>();
 
     /**
-     * @param history reads for watchers that lag behind
-     * @param failed is told that a shard was cut short in its work: it could keep events from clients without a word,
-     *     so the member has to end
+     * @param history runs the history scans of unsynced watchers
+     * @param failed receives the failure of a shard's task; the member must then stop, because the shard could lose
+     *     events silently
      */
     WatchLoops(WatchableStore watches, Executor history, Consumer<Throwable> failed) {
         this.watches = watches;
@@ -38,7 +38,7 @@ final class WatchLoops {
         this.failed = failed;
     }
 
-    /** Before the first client; a loop's shard does not change later. */
+    /** Creates the shard of an event loop. All shards must be created before the first client connects. */
     void open(EventLoop loop) {
         WatchEnvironment environment = new WatchEnvironment(
                 task -> loop.execute(() -> later(loop, task, 0)),
@@ -50,12 +50,11 @@ final class WatchLoops {
     }
 
     WatchShard of(EventLoop loop) {
-        return Objects.requireNonNull(shards.get(loop), "not one of this server's loops");
+        return Objects.requireNonNull(shards.get(loop), "not an event loop of this server");
     }
 
-    @SuppressWarnings("FutureReturnValueIgnored") // timers of a loop end with it
     private void later(EventLoop loop, Runnable task, long delayNanos) {
-        loop.schedule(() -> runOrFail(task), delayNanos, TimeUnit.NANOSECONDS);
+        var _ = loop.schedule(() -> runOrFail(task), delayNanos, TimeUnit.NANOSECONDS);
     }
 
     private void runOrFail(Runnable task) {

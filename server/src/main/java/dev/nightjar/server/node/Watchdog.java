@@ -23,14 +23,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a member that cannot write from leading.
+ * Keeps a member that cannot write from being the leader.
  *
- * <p>While this member is slow or its disk is full, it polls the other voters. If it is stalled or full and those that
- * are better off form a majority, it <em>withdraws</em>: it transfers leadership and stays ineligible until either
+ * <p>While this member is slow or its disk is full, it polls the other voters. If it is stalled or full and the
+ * healthier voters form a majority, it <em>withdraws</em>: it transfers leadership and stays ineligible until either
  * condition ends. Without such a majority no other leader could do better, so nothing changes.
  *
- * <p>{@link #tick} runs on a thread of its own and never touches the disk or JRaft's locks. The getters are
- * thread-safe.
+ * <p>{@link #tick} runs on a dedicated thread and never touches the disk or JRaft's locks. The getters are thread-safe.
  */
 public final class Watchdog {
     private static final Logger LOG = LoggerFactory.getLogger(Watchdog.class);
@@ -40,56 +39,93 @@ public final class Watchdog {
 
     private static final long MIN_TICK_MILLIS = 50;
 
-    /** Disks that fill up together do so at the same entry, which followers apply a little later than the leader. */
+    /** Disks that fill up together do so at the same entry, which followers apply slightly later than the leader. */
     private static final int TICKS_TO_SETTLE = 3;
 
     private final MemberId self;
     private final Consensus consensus;
+    private final PeerQueries queries;
     private final BooleanSupplier diskFull;
+    private final Duration electionTimeout;
     private final Duration interval;
     private final StallDetector stalls;
-    private final PeerHealth peers;
+    private final Map<MemberId, CompletableFuture<Health>> peerRequests = new HashMap<>();
+    private final Map<MemberId, Health> peerHealth = new HashMap<>();
     private long fullTicks;
     private boolean withdrawn;
-
     private volatile boolean slow;
     private volatile boolean leftBehind;
     private volatile @Nullable StorageFault fault;
     private volatile CompletableFuture<Boolean> outOfSpace = new CompletableFuture<>();
 
-    Watchdog(MemberId self, Consensus consensus, PeerQueries queries, BooleanSupplier diskFull, Duration election) {
-        this.self = self;
-        this.consensus = consensus;
-        this.diskFull = diskFull;
-        this.interval = Duration.ofMillis(Math.max(MIN_TICK_MILLIS, 2 * election.toMillis() / TICKS_TO_STALL));
-        this.stalls = new StallDetector(consensus.activities(), interval, TICKS_TO_STALL, StallDetector::cpuNanos);
-        this.peers = new PeerHealth(queries, election);
+    /**
+     * The reason why a member cannot write.
+     *
+     * @param stalled true if the member is blocked; false if its disk is full, which a restart would not fix
+     */
+    public record StorageFault(String reason, boolean stalled) {}
+
+    /** The state that a member reports to its peers. A member that does not respond counts as slow. */
+    private record Health(boolean slow, boolean full) {
+        private static final int SLOW = 1;
+        private static final int FULL = 2;
+
+        ByteBuffer encode() {
+            return ByteBuffer.wrap(new byte[] {(byte) ((slow ? SLOW : 0) | (full ? FULL : 0))});
+        }
+
+        static Health decode(@Nullable ByteBuffer response, @Nullable Throwable failure) {
+            if (response != null && response.hasRemaining()) {
+                int flags = response.get();
+                return new Health((flags & SLOW) != 0, (flags & FULL) != 0);
+            }
+            // An older version rejects the query, which shows that it is running.
+            Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+            boolean running = cause instanceof PeerException e && e.reason() == PeerException.Reason.REFUSED;
+            return new Health(!running, false);
+        }
     }
 
-    /** The delay between calls of {@link #tick}. */
+    /** Creates the watchdog and starts to serve the health queries of other members. */
+    Watchdog(
+            MemberId self,
+            Consensus consensus,
+            PeerQueries queries,
+            BooleanSupplier diskFull,
+            Duration electionTimeout) {
+        this.self = self;
+        this.consensus = consensus;
+        this.queries = queries;
+        this.diskFull = diskFull;
+        this.electionTimeout = electionTimeout;
+        this.interval = Duration.ofMillis(Math.max(MIN_TICK_MILLIS, 2 * electionTimeout.toMillis() / TICKS_TO_STALL));
+        this.stalls = new StallDetector(consensus.activities(), interval, TICKS_TO_STALL, StallDetector::cpuNanos);
+        queries.serve(
+                PeerQueries.Topic.HEALTH,
+                (_, _) -> CompletableFuture.completedFuture(new Health(slow, diskFull.getAsBoolean()).encode()));
+    }
+
+    /** Returns the delay between calls of {@link #tick}. */
     Duration interval() {
         return interval;
     }
 
-    /** What other members' watchdogs ask for. */
-    PeerHealth.State state() {
-        return new PeerHealth.State(slow, diskFull.getAsBoolean());
-    }
-
-    /** Why this member is unhealthy, or null. A full disk counts only while the cluster goes on without this member. */
+    /**
+     * Returns why this member is unhealthy, or null. A full disk counts only while the cluster continues without it.
+     */
     @Nullable
     StorageFault fault() {
         return fault;
     }
 
-    /** Whether the cluster goes on while this member applies nothing, so that its view of the leader is stale. */
+    /** Returns whether the cluster continues while this member applies nothing, so its view of the leader is stale. */
     boolean isLeftBehind() {
         return leftBehind;
     }
 
     /**
-     * Tells whether so many voters have a full disk that the rest are no majority. Only to be asked while this member's
-     * disk is full; completes within a few ticks, or an election timeout if a peer does not respond.
+     * Completes with whether the voters that have free space are fewer than a majority. Call it only while this
+     * member's disk is full; it then completes within a few ticks, or an election timeout if a peer does not respond.
      */
     CompletableFuture<Boolean> isClusterOutOfSpace() {
         return outOfSpace;
@@ -100,12 +136,12 @@ public final class Watchdog {
         slow = stalls.isSlow();
         boolean full = diskFull.getAsBoolean();
         List<MemberId> voters = slow || full ? consensus.membership().members().voters() : List.of();
-        List<MemberId> others =
+        List<MemberId> peers =
                 voters.stream().filter(voter -> !voter.equals(self)).toList();
-        Map<MemberId, PeerHealth.State> states = peers.poll(others);
+        poll(peers);
         int quorum = voters.size() / 2 + 1;
 
-        List<MemberId> successors = states.entrySet().stream()
+        List<MemberId> successors = peerHealth.entrySet().stream()
                 .filter(peer -> !peer.getValue().slow()
                         && (stalled != null || !peer.getValue().full()))
                 .sorted(Comparator.comparing(peer -> peer.getValue().full()))
@@ -114,18 +150,37 @@ public final class Watchdog {
         boolean replaceable = (stalled != null || full) && successors.size() >= quorum;
         leftBehind = replaceable && stalled != null;
         if (full) {
-            report(replaceable ? StorageFault.DISK_FULL : null);
+            setFault(replaceable ? new StorageFault("the disk is full", false) : null);
         } else {
-            report(stalled == null ? null : StorageFault.stalled(stalled));
+            setFault(stalled == null ? null : new StorageFault(stalled + " is stalled", true));
         }
-        withdraw(replaceable ? successors.getFirst() : null);
+        updateEligibility(replaceable ? successors.getFirst() : null);
 
-        long othersWithSpace = others.size()
-                - states.values().stream().filter(PeerHealth.State::full).count();
-        judgeSpace(full, !voters.isEmpty() && othersWithSpace < quorum, states.size() == others.size());
+        long peersWithSpace =
+                peers.size() - peerHealth.values().stream().filter(Health::full).count();
+        updateOutOfSpace(full, !voters.isEmpty() && peersWithSpace < quorum, peerHealth.size() == peers.size());
     }
 
-    private void report(@Nullable StorageFault current) {
+    /** Collects finished responses and queries each peer that has no request in flight. Forgets all other members. */
+    private void poll(List<MemberId> peers) {
+        peerRequests.keySet().retainAll(peers);
+        peerHealth.keySet().retainAll(peers);
+        for (MemberId peer : peers) {
+            CompletableFuture<Health> request = peerRequests.get(peer);
+            if (request != null && request.isDone()) {
+                peerHealth.put(peer, request.join());
+                request = null;
+            }
+            if (request == null) {
+                peerRequests.put(
+                        peer,
+                        queries.ask(peer, PeerQueries.Topic.HEALTH, ByteBuffer.allocate(0), electionTimeout)
+                                .handle(Health::decode));
+            }
+        }
+    }
+
+    private void setFault(@Nullable StorageFault current) {
         if (Objects.equals(current, fault)) {
             return;
         }
@@ -137,13 +192,13 @@ public final class Watchdog {
         }
     }
 
-    /** @param successor null if this member is to be eligible */
-    private void withdraw(@Nullable MemberId successor) {
-        boolean transfers =
+    /** Withdraws in favor of the successor, or becomes eligible again if it is null. */
+    private void updateEligibility(@Nullable MemberId successor) {
+        boolean shouldTransfer =
                 successor != null && !withdrawn && consensus.status().leading();
         withdrawn = successor != null;
         consensus.setEligible(!withdrawn);
-        if (successor != null && transfers) {
+        if (successor != null && shouldTransfer) {
             // If this fails, the others elect a leader when the heartbeats stop.
             var _ = consensus.transferLeadership(successor);
             LOG.atWarn()
@@ -153,7 +208,7 @@ public final class Watchdog {
         }
     }
 
-    private void judgeSpace(boolean full, boolean noMajority, boolean allPolled) {
+    private void updateOutOfSpace(boolean full, boolean noMajority, boolean allPolled) {
         fullTicks = full ? fullTicks + 1 : 0;
         CompletableFuture<Boolean> previous = outOfSpace;
         if (!full) {
@@ -162,82 +217,6 @@ public final class Watchdog {
         } else if (noMajority || (allPolled && fullTicks >= TICKS_TO_SETTLE)) {
             outOfSpace = CompletableFuture.completedFuture(noMajority);
             previous.complete(noMajority);
-        }
-    }
-
-    /**
-     * Why a member cannot write.
-     *
-     * @param reason for health checks and the log
-     * @param stalled true if the member is blocked, false if its disk is full, which no restart would fix
-     */
-    public record StorageFault(String reason, boolean stalled) {
-        static final StorageFault DISK_FULL = new StorageFault("the disk is full", false);
-
-        static StorageFault stalled(String activity) {
-            return new StorageFault(activity + " is stalled", true);
-        }
-    }
-
-    /** Polls the state of other members' disks. Not thread-safe. */
-    static final class PeerHealth {
-        private static final int SLOW = 1;
-        private static final int FULL = 2;
-
-        private final PeerQueries queries;
-        private final Duration timeout;
-        private final Map<MemberId, CompletableFuture<State>> requests = new HashMap<>();
-        private final Map<MemberId, State> states = new HashMap<>();
-
-        /**
-         * The state of one member.
-         *
-         * @param slow see {@link StallDetector#isSlow}; also true if the member does not respond
-         */
-        record State(boolean slow, boolean full) {
-            ByteBuffer encode() {
-                return ByteBuffer.wrap(new byte[] {(byte) ((slow ? SLOW : 0) | (full ? FULL : 0))});
-            }
-        }
-
-        PeerHealth(PeerQueries queries, Duration timeout) {
-            this.queries = queries;
-            this.timeout = timeout;
-        }
-
-        /**
-         * Asks each peer that has no request in flight. An empty list discards what is known.
-         *
-         * @return the latest states; a peer is missing until its first request has ended
-         */
-        Map<MemberId, State> poll(List<MemberId> peers) {
-            requests.keySet().retainAll(peers);
-            states.keySet().retainAll(peers);
-            for (MemberId peer : peers) {
-                CompletableFuture<State> request = requests.get(peer);
-                if (request != null && request.isDone()) {
-                    states.put(peer, request.join());
-                    request = null;
-                }
-                if (request == null) {
-                    requests.put(
-                            peer,
-                            queries.ask(peer, PeerQueries.Topic.HEALTH, ByteBuffer.allocate(0), timeout)
-                                    .handle(PeerHealth::decode));
-                }
-            }
-            return Map.copyOf(states);
-        }
-
-        private static State decode(@Nullable ByteBuffer response, @Nullable Throwable failure) {
-            if (response != null && response.hasRemaining()) {
-                int flags = response.get();
-                return new State((flags & SLOW) != 0, (flags & FULL) != 0);
-            }
-            // An older version rejects the query, which shows that it runs.
-            Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-            boolean runs = cause instanceof PeerException e && e.reason() == PeerException.Reason.REFUSED;
-            return new State(!runs, false);
         }
     }
 }

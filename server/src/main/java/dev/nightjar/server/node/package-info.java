@@ -3,10 +3,12 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * Where the log, the state machine and the clients meet. Purpose: carries writes into the log and their results back to
- * the loops they came from, gives reads their barrier, owns the life cycle. The one place that runs both {@code
- * consensus} and {@code core}; the server's threads start here. Of the server it knows nothing else. Start reading at
- * {@link dev.nightjar.server.node.Node}.
+ * One cluster member: it connects the Raft log ({@code consensus}) with the state machine ({@code core}) and owns the
+ * files and threads of both. This corresponds to etcd's {@code etcdserver} package.
+ *
+ * <p>Start at {@link dev.nightjar.server.node.Node}; {@link dev.nightjar.server.node.NodeStateMachine} is the apply
+ * loop. The sub-packages {@code proposal}, {@code datadir}, {@code maintenance} and {@code membership} do not depend on
+ * this one.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.node;

@@ -24,14 +24,14 @@ class ComparisonTest {
     }
 
     @Test
-    void nobody_is_wrong_if_all_who_can_say_have_the_same() {
+    void no_member_is_corrupt_if_all_reported_hashes_match() {
         assertThat(wrong(3, 7, 7, 7)).isEmpty();
         assertThat(wrong(3, 7, 7)).isEmpty();
         assertThat(wrong(3, 7)).isEmpty();
     }
 
     @Test
-    void whoever_differs_from_a_majority_of_the_cluster_is_wrong() {
+    void members_that_differ_from_the_majority_are_corrupt() {
         assertThat(wrong(3, 7, 8, 7)).containsExactly(2L);
         assertThat(wrong(3, 8, 7, 7)).containsExactly(1L);
         assertThat(wrong(5, 7, 8, 7, 9, 7)).containsExactly(2L, 4L);
@@ -39,7 +39,7 @@ class ComparisonTest {
     }
 
     @Test
-    void without_a_majority_nobody_knows_who_is_wrong() {
+    void corrupt_member_is_unknown_without_a_majority() {
         assertThat(wrong(2, 7, 8)).containsExactly(0L);
         assertThat(wrong(3, 7, 8)).containsExactly(0L);
         assertThat(wrong(3, 7, 8, 9)).containsExactly(0L);

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A false alarm would stop a healthy cluster: members are compared while they write, delete and compact. */
+/** Compares members while they write, delete and compact, because a false alarm would stop a healthy cluster. */
 @Timeout(300)
 class HashExchangeTest {
     private static final int WRITES = 1_500;
@@ -37,7 +37,7 @@ class HashExchangeTest {
     private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
     private final AtomicInteger written = new AtomicInteger();
 
-    /** So few keys that often there is none, which is a case of its own for a hash. */
+    /** Uses so few keys that the store is often empty, which is a special case for hashing. */
     private void write(Node node, Random random) {
         ByteString key = ByteString.copyFromUtf8("key" + random.nextInt(3));
         CommandType type = switch (random.nextInt(20)) {
@@ -72,7 +72,7 @@ class HashExchangeTest {
                 .toList();
     }
 
-    /** Waits for the answers of a member about what another has; returns how many others could say something. */
+    /** Asserts that no peer disagrees with the hash; returns how many peers had a comparable one. */
     private int compare(HashExchange exchange, KvHash own, Topic topic) {
         Comparison found = exchange.compare(own, topic).join();
         assertThat(found.wrong()).as("%s of %s, seed %d", found, own, seed).isEmpty();
@@ -80,7 +80,7 @@ class HashExchangeTest {
     }
 
     @Test
-    void members_have_the_same_hashes_whatever_is_written_and_compacted() throws Exception {
+    void hashes_match_under_concurrent_writes_and_compactions() throws Exception {
         try (ThreeMembers cluster = new ThreeMembers(directory)) {
             List<HashExchange> exchanges = exchanges(cluster);
             for (MemberId member : ThreeMembers.ALL) {
@@ -100,7 +100,7 @@ class HashExchangeTest {
     }
 
     @Test
-    void a_member_that_has_applied_the_log_and_lacks_a_revision_is_found() throws Exception {
+    void member_that_lacks_an_applied_revision_is_detected() throws Exception {
         try (ThreeMembers cluster = new ThreeMembers(directory)) {
             MemberId asking = ThreeMembers.ALL.getFirst();
             List<HashExchange> exchanges = exchanges(cluster);

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Members of several versions: those that do not exist yet are only said to be there. */
+/** Simulates a cluster of mixed versions by letting the members report versions that do not exist. */
 @Timeout(120)
 class VersionKeeperTest {
     @TempDir
@@ -33,7 +33,7 @@ class VersionKeeperTest {
         keepers.put(member, new VersionKeeper(cluster.node(member), version));
     }
 
-    /** Has all look, of which the leader asks the others, and waits until what follows from it is known. */
+    /** Runs one check on every member and waits for the leader's queries to finish. */
     private void look() {
         for (VersionKeeper keeper : keepers.values()) {
             boolean _ = keeper.look().handle((_, silence) -> silence == null).join();
@@ -66,7 +66,7 @@ class VersionKeeperTest {
     }
 
     @Test
-    void it_rises_with_the_last_member_and_falls_with_a_downgrade_that_ends_with_the_last() throws Exception {
+    void upgrade_and_downgrade_complete_with_the_last_member() throws Exception {
         try (ThreeMembers cluster = new ThreeMembers(directory)) {
             MemberId last = ThreeMembers.ALL.getLast();
             ThreeMembers.ALL.forEach(member -> run(cluster, member, "3.8.1"));
@@ -93,7 +93,7 @@ class VersionKeeperTest {
     }
 
     @Test
-    void a_member_that_is_older_than_the_cluster_ends() throws Exception {
+    void member_older_than_the_cluster_version_stops() throws Exception {
         try (ThreeMembers cluster = new ThreeMembers(directory)) {
             ThreeMembers.ALL.forEach(member -> run(cluster, member, "3.8.0"));
             awaitVersion(cluster, "3.8");
@@ -101,9 +101,8 @@ class VersionKeeperTest {
             run(cluster, old, "3.7.3");
             look();
             assertThat(cluster.node(old).stopped().join())
-                    .hasMessage(
-                            "invalid downgrade; server version is lower than determined cluster version: this one is"
-                                    + " 3.7.3, the cluster's 3.8.0");
+                    .hasMessage("invalid downgrade; server version is lower than determined cluster version:"
+                            + " server version 3.7.3, cluster version 3.8.0");
         }
     }
 }

@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Tests of what members compare with one another. */
+/** Tests of {@code dev.nightjar.server.integrity}. */
 @NullMarked
 package dev.nightjar.server.integrity;
 

@@ -15,87 +15,59 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 
 /**
- * The network between members of one process, with a firewall: each direction can be cut or slowed down. What is sent
- * over a cut direction vanishes without a trace, requests and answers alike.
+ * An in-process peer network in which each direction of a link can be cut. Requests and responses on a cut link are
+ * dropped silently.
  */
-public final class LoopbackPeers implements AutoCloseable {
+public final class LoopbackPeers {
     private final Map<MemberId, Port> ports = new ConcurrentHashMap<>();
     private final Set<Link> cut = ConcurrentHashMap.newKeySet();
-    private final Map<Link, Duration> delays = new ConcurrentHashMap<>();
     private final Map<MemberId, UnaryOperator<ByteBuffer>> changes = new ConcurrentHashMap<>();
-    private final ScheduledExecutorService clock = Executors.newSingleThreadScheduledExecutor(
-            Thread.ofPlatform().daemon().name("loopback-clock").factory());
 
-    /** One direction. */
+    /** One direction between two members. */
     private record Link(MemberId from, MemberId to) {}
 
-    /** The network as a member sees it that is about to start. */
+    /** Connects a member that is about to start. */
     public PeerNetwork of(MemberId self) {
         Port port = new Port(self);
         ports.put(self, port);
         return port;
     }
 
-    /** Ends the network of a member that has stopped. */
+    /** Disconnects a member that has stopped. */
     public void unplug(MemberId member) {
         ports.remove(member);
     }
 
-    /** Cuts one direction. */
-    public void cut(MemberId from, MemberId to) {
-        cut.add(new Link(from, to));
-    }
-
-    /** Cuts all that a member sends and receives. */
+    /** Cuts all links to and from a member. */
     public void isolate(MemberId member) {
         for (MemberId other : ports.keySet()) {
-            cut(member, other);
-            cut(other, member);
+            cut.add(new Link(member, other));
+            cut.add(new Link(other, member));
         }
     }
 
-    /** Slows one direction down. */
-    public void delay(MemberId from, MemberId to, Duration delay) {
-        delays.put(new Link(from, to), delay);
-    }
-
-    /** From now on changes the requests that a member gets. */
+    /** Rewrites all further requests to a member. */
     public void change(MemberId to, UnaryOperator<ByteBuffer> change) {
         changes.put(to, change);
     }
 
-    /** Restores everything. */
+    /** Removes all faults. */
     public void heal() {
         cut.clear();
-        delays.clear();
         changes.clear();
     }
 
-    private void travel(MemberId from, MemberId to, Runnable arrival) {
-        Link link = new Link(from, to);
-        Duration delay = delays.get(link);
-        if (cut.contains(link)) {
-            return;
-        }
-        if (delay == null) {
+    private void deliver(MemberId from, MemberId to, Runnable arrival) {
+        if (!cut.contains(new Link(from, to))) {
             arrival.run();
-        } else {
-            var _ = clock.schedule(arrival, delay.toNanos(), TimeUnit.NANOSECONDS);
         }
     }
 
-    @Override
-    public void close() {
-        clock.shutdownNow();
-    }
-
-    /** A member's plug. */
+    /** One member's view of the network. */
     private final class Port implements PeerNetwork {
         private final MemberId self;
         private final long openedNanos = System.nanoTime();
@@ -109,7 +81,7 @@ public final class LoopbackPeers implements AutoCloseable {
         public CompletableFuture<ByteBuffer> send(
                 MemberId target, PeerLane lane, ByteBuffer request, Duration timeout) {
             CompletableFuture<ByteBuffer> answer = new CompletableFuture<>();
-            travel(self, target, () -> {
+            deliver(self, target, () -> {
                 Port port = ports.get(target);
                 if (port == null) {
                     answer.completeExceptionally(failure(PeerException.Reason.UNREACHABLE));
@@ -120,7 +92,7 @@ public final class LoopbackPeers implements AutoCloseable {
                                 self,
                                 changes.getOrDefault(target, UnaryOperator.identity())
                                         .apply(request))
-                        .whenComplete((bytes, refusal) -> travel(target, self, () -> {
+                        .whenComplete((bytes, refusal) -> deliver(target, self, () -> {
                             if (refusal == null) {
                                 answer.complete(bytes);
                             } else {
@@ -134,13 +106,12 @@ public final class LoopbackPeers implements AutoCloseable {
         }
 
         private static PeerException failure(PeerException.Reason reason) {
-            return new PeerException(reason, "no answer", null);
+            return new PeerException(reason, "no response", null);
         }
 
         private synchronized PeerHandler handler(PeerLane lane) {
             return handlers.getOrDefault(
-                    lane,
-                    (from, request) -> CompletableFuture.failedFuture(new IllegalStateException("nobody serves it")));
+                    lane, (from, request) -> CompletableFuture.failedFuture(new IllegalStateException("no handler")));
         }
 
         @Override

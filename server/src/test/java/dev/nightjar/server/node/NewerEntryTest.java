@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A leader of a later version, as one of its followers sees it: the number of an entry's form is raised on the way. */
+/** Simulates a newer leader by raising the format number of an entry on its way to one follower. */
 @Timeout(120)
 class NewerEntryTest {
     private static final String KEY = "from the future";
@@ -39,11 +39,11 @@ class NewerEntryTest {
         return result.join();
     }
 
-    /** A message of the log's engine begins with its checksum; the entry lies in it as it was proposed. */
+    /** A JRaft peer message starts with its checksum and contains the entry unchanged. */
     private static ByteBuffer raiseFormat(ByteBuffer message) {
         byte[] bytes = new byte[message.remaining()];
         message.duplicate().get(bytes);
-        // Before the key: its tag and length in the request, the command's head and the entry's.
+        // The key is preceded by its protobuf tag and length, the command header and the entry header.
         int entry = new String(bytes, StandardCharsets.ISO_8859_1).indexOf(KEY)
                 - 2
                 - CommandCodec.COMMAND_HEADER_BYTES
@@ -58,7 +58,7 @@ class NewerEntryTest {
     }
 
     @Test
-    void it_ends_the_member_that_does_not_know_its_form_and_the_others_go_on() throws Exception {
+    void unknown_entry_format_stops_only_the_member_that_receives_it() throws Exception {
         try (ThreeMembers cluster = new ThreeMembers(directory)) {
             MemberId leader = cluster.awaitLeader(null);
             MemberId old = ThreeMembers.ALL.stream()

@@ -47,7 +47,7 @@ final class NodeEventsTest {
                 () -> 0,
                 MaintenanceObserver.NONE);
         events = new NodeEvents(
-                new MemberId(1), store, new Lessor(store, new LeaseTable()), maintenance, new CompletableFuture<>());
+                ONE, new Lessor(store, new LeaseTable()), maintenance, _ -> {}, new CompletableFuture<>());
     }
 
     @AfterEach
@@ -61,7 +61,7 @@ final class NodeEventsTest {
     }
 
     @Test
-    void every_leader_that_appears_counts_once_the_first_one_too() {
+    void leader_changes_are_counted_including_the_first_election() {
         assertThat(events.leaderChanges()).isZero();
         assertThat(changesAfter(1, null)).isZero();
         assertThat(changesAfter(1, ONE)).isEqualTo(1);

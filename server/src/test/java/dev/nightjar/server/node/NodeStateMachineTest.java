@@ -16,7 +16,6 @@ import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Applier;
-import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.LoginObserver;
@@ -29,15 +28,9 @@ import dev.nightjar.core.watch.WatchableStore;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.TestStore;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
-import dev.nightjar.server.node.proposal.ForwardedEntry;
 import dev.nightjar.server.node.proposal.ManualLoop;
-import dev.nightjar.server.node.proposal.ManualSchedule;
-import dev.nightjar.server.node.proposal.OwnEntries;
-import dev.nightjar.server.node.proposal.PendingWrite;
-import dev.nightjar.server.node.proposal.ProposalBatch;
-import dev.nightjar.server.node.proposal.ProposalBatch.Stage.Kind;
-import dev.nightjar.server.node.proposal.ProposalBatcher;
-import dev.nightjar.server.node.proposal.ProposalPipeline;
+import dev.nightjar.server.node.proposal.ManualProposer;
+import dev.nightjar.server.node.proposal.PendingProposals;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -60,9 +53,11 @@ final class NodeStateMachineTest {
     Path directory;
 
     private final ManualLoop loop = new ManualLoop();
-    private final OwnEntries own = new OwnEntries(new MemberId(1), 0);
-    private final List<ProposalBatch> held = new ArrayList<>();
-    private final List<ProposalBatcher> batchers = new ArrayList<>();
+
+    private final ResponseBudget budget = new ResponseBudget(1 << 20);
+    private final PendingProposals proposals = new PendingProposals(new MemberId(1), 0, budget);
+    private final ManualProposer proposer = new ManualProposer(proposals, loop);
+
     private final Heard heard = new Heard();
     private final List<Result> outcomes = new ArrayList<>();
     private Executor maintenance = Runnable::run;
@@ -79,12 +74,8 @@ final class NodeStateMachineTest {
         WatchableStore watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE);
         machine = new NodeStateMachine(
                 store,
-                new Applier(
-                        store,
-                        watches,
-                        new Registries(store, new LeaseTable(), LoginObserver.NONE),
-                        new ResponseBudget(1 << 20)),
-                own,
+                new Applier(store, watches, new Registries(store, new LeaseTable(), LoginObserver.NONE), budget),
+                proposals,
                 heard,
                 task -> maintenance.execute(task),
                 MaintenanceObserver.NONE);
@@ -95,7 +86,7 @@ final class NodeStateMachineTest {
         store.close();
     }
 
-    /** What the node hears of. */
+    /** Records the indexes that are reported as applied. */
     private static final class Heard implements NodeStateMachine.Listener {
         final List<Long> applied = new ArrayList<>();
 
@@ -114,7 +105,7 @@ final class NodeStateMachineTest {
     private record LogEntry(
             long index, ByteBuffer command, @Nullable Proposal proposal) {}
 
-    /** What the log hands over in one call. */
+    /** The entries of one call of {@code apply}. */
     private static final class Committed implements StateMachine.Entries {
         private final Iterator<LogEntry> entries;
         private LogEntry current = new LogEntry(0, ByteBuffer.allocate(0), null);
@@ -153,26 +144,6 @@ final class NodeStateMachineTest {
         }
     }
 
-    /** Through a batcher of its own, as one batcher lets one entry go at a time. */
-    private void submit(byte[] body) {
-        ProposalBatcher batcher = new ProposalBatcher(
-                own,
-                held::add,
-                () -> 0,
-                write -> false,
-                Long.MAX_VALUE,
-                new ProposalPipeline(
-                        Long.MAX_VALUE, () -> Long.MAX_VALUE, Duration.ofSeconds(1), new ManualSchedule()));
-        batchers.add(batcher);
-        batcher.submit(new PendingWrite(CommandType.PUT, body, loop) {
-            @Override
-            protected void complete(Result result) {
-                outcomes.add(result);
-            }
-        });
-        loop.run();
-    }
-
     private static byte[] put(String key, int valueBytes) {
         return PutRequest.newBuilder()
                 .setKey(ByteString.copyFromUtf8(key))
@@ -181,40 +152,37 @@ final class NodeStateMachineTest {
                 .toByteArray();
     }
 
-    /** An entry of this member's own making. */
+    /** Returns an entry that a write of this member waits for. */
     private LogEntry proposed(long index, byte[] body) {
-        submit(body);
-        return new LogEntry(index, held.removeFirst().encode(), null);
+        return new LogEntry(index, proposer.propose(body, outcomes::add), null);
     }
 
-    /** One that nobody waits for. */
-    private LogEntry replayed(long index, byte[] body) {
-        submit(body);
-        ProposalBatch batch = held.removeFirst();
-        own.remove(batch);
-        return new LogEntry(index, batch.encode(), null);
+    /** Returns an entry that no write waits for. */
+    private static LogEntry replayed(long index, byte[] body) {
+        return new LogEntry(index, ManualProposer.entry(body), null);
     }
 
     @Test
-    void results_go_to_their_writes_on_their_loop() {
+    void results_are_delivered_on_the_event_loop_of_their_write() {
         machine.apply(new Committed(proposed(5, put("a", 1))));
         assertThat(outcomes).isEmpty();
         loop.run();
         assertThat(outcomes).containsExactly(new Result.Put(2, null));
-        assertThat(batchers).allMatch(batcher -> batcher.pending() == 0);
+        assertThat(proposer.pendingWrites()).isZero();
         assertThat(heard.applied).containsExactly(5L);
         assertThat(store.appliedIndex()).isEqualTo(5);
     }
 
     @Test
-    void another_member_is_told_that_its_entry_is_committed() {
-        ForwardedEntry forwarded = new ForwardedEntry(false);
-        machine.apply(new Committed(new LogEntry(5, replayed(5, put("a", 1)).command, forwarded)));
-        assertThat(ForwardedEntry.failure(forwarded.answer().join())).isNull();
+    void forwarded_entry_is_acknowledged_as_committed() {
+        CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
+        machine.apply(new Committed(
+                new LogEntry(5, replayed(5, put("a", 1)).command, ManualProposer.forwarded(response))));
+        assertThat(response).isCompletedWithValue(ByteBuffer.wrap(new byte[] {0}));
     }
 
     @Test
-    void entries_that_the_store_has_already_are_not_applied_again() {
+    void entries_already_in_the_store_are_skipped() {
         LogEntry first = replayed(1, put("a", 1));
         LogEntry second = replayed(2, put("a", 1));
         machine.apply(new Committed(first, second));
@@ -227,7 +195,7 @@ final class NodeStateMachineTest {
     }
 
     @Test
-    void many_entries_are_committed_in_pieces() {
+    void large_entries_are_committed_in_several_frames() {
         LogEntry large = replayed(1, put("a", 700_000));
         machine.apply(new Committed(large, new LogEntry(2, large.command, null), new LogEntry(3, large.command, null)));
         assertThat(heard.applied).containsExactly(2L, 3L);
@@ -235,7 +203,7 @@ final class NodeStateMachineTest {
     }
 
     @Test
-    void small_entries_that_write_much_are_committed_in_pieces() {
+    void small_entries_with_large_effects_are_committed_in_several_frames() {
         byte[] keep = PutRequest.newBuilder()
                 .setKey(ByteString.copyFromUtf8("a"))
                 .setIgnoreValue(true)
@@ -252,26 +220,26 @@ final class NodeStateMachineTest {
     }
 
     @Test
-    void when_an_entry_cannot_be_applied_nobody_waits_for_it_or_for_those_before_it_in_vain() {
+    void apply_failure_fails_all_uncommitted_writes() {
         LogEntry good = proposed(1, put("a", 1));
         LogEntry bad = proposed(2, new byte[] {0x0a, 100});
         assertThatThrownBy(() -> machine.apply(new Committed(good, bad))).isInstanceOf(IllegalStateException.class);
         loop.run();
         assertThat(outcomes).containsExactly(new Result.Failed(ApiError.STOPPED), new Result.Failed(ApiError.STOPPED));
-        assertThat(batchers).allMatch(batcher -> batcher.pending() == 0);
+        assertThat(proposer.pendingWrites()).isZero();
         assertThat(store.publishedRevision()).isEqualTo(1);
     }
 
     @Test
-    void a_new_entry_that_the_store_takes_for_applied_ends_the_member_and_its_writer_is_told() {
+    void new_entry_below_the_applied_index_stops_the_member_and_fails_its_write() {
         machine.apply(new Committed(replayed(5, put("a", 1))));
         LogEntry taken = proposed(3, put("b", 1));
         assertThatThrownBy(() -> machine.apply(new Committed(taken)))
                 .isInstanceOf(IllegalStateException.class)
-                .hasMessage("entry 3 is new, though the store is at entry 5 already");
+                .hasMessage("entry 3 is new, but the store has already applied entry 5");
         loop.run();
         assertThat(outcomes).containsExactly(new Result.Failed(ApiError.STOPPED));
-        assertThat(batchers.getLast().pending()).isZero();
+        assertThat(proposer.pendingWrites()).isZero();
     }
 
     private Path saveSnapshot() throws IOException {
@@ -281,7 +249,7 @@ final class NodeStateMachineTest {
     }
 
     @Test
-    void a_snapshot_that_the_store_is_behind_of_takes_its_place() throws IOException {
+    void newer_snapshot_replaces_the_store() throws IOException {
         machine.apply(new Committed(replayed(3, put("a", 1)), replayed(4, put("b", 1))));
         Path snapshot = saveSnapshot();
         store.close();
@@ -296,23 +264,22 @@ final class NodeStateMachineTest {
     }
 
     @Test
-    void who_waits_for_an_entry_that_a_snapshot_may_hold_is_told_that_nobody_knows() throws IOException {
+    void installed_snapshot_fails_the_writes_that_it_may_contain() throws IOException {
         machine.apply(new Committed(replayed(4, put("a", 1))));
         Path snapshot = saveSnapshot();
         store.close();
         open(Files.createDirectory(directory.resolve("other")));
-        submit(put("a", 1));
-        submit(put("b", 1));
-        assertThat(held.getFirst().move(ProposalBatch.Stage.HERE, new ProposalBatch.Stage(Kind.SENT, 1)))
-                .isTrue();
+        var _ = proposer.propose(put("a", 1), outcomes::add);
+        proposer.markSent();
+        ByteBuffer unsent = proposer.propose(put("b", 1), outcomes::add);
         machine.loadSnapshot(snapshot, 4);
         loop.run();
         assertThat(outcomes).containsExactly(new Result.Failed(ApiError.TIMEOUT_LEADER_FAILED));
-        assertThat(own.all()).containsExactly(held.getLast());
+        assertThat(proposer.pendingEntries()).containsExactly(unsent);
     }
 
     @Test
-    void a_damaged_snapshot_is_refused_and_the_store_stays() throws IOException {
+    void damaged_snapshot_is_rejected_and_the_store_is_kept() throws IOException {
         machine.apply(new Committed(replayed(4, put("a", 1))));
         Path snapshot = saveSnapshot();
         store.close();
@@ -329,7 +296,7 @@ final class NodeStateMachineTest {
     }
 
     @Test
-    void a_snapshot_that_ends_with_entries_of_the_engine_is_no_newer_than_the_store() throws IOException {
+    void trailing_jraft_entries_do_not_make_a_snapshot_newer_than_the_store() throws IOException {
         machine.apply(new Committed(replayed(4, put("a", 1))));
         Path snapshot = saveSnapshot();
         machine.loadSnapshot(snapshot, 4);
@@ -338,7 +305,7 @@ final class NodeStateMachineTest {
     }
 
     @Test
-    void a_snapshot_ends_at_its_cut_however_late_it_is_completed() throws IOException {
+    void snapshot_excludes_entries_applied_before_it_completes() throws IOException {
         machine.apply(new Committed(replayed(4, put("a", 1))));
         Path snapshot = Files.createDirectory(directory.resolve("late"));
         List<Runnable> deferred = new ArrayList<>();

@@ -14,7 +14,7 @@ import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.OwnThreads;
 import dev.nightjar.server.node.Node.NodeObservers;
 import dev.nightjar.server.node.datadir.Identity;
-import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
+import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import dev.nightjar.server.node.maintenance.CompactionSettings;
 import dev.nightjar.server.peer.PeerNetwork;
@@ -84,13 +84,14 @@ final class NodeTest {
                         CompactionSettings.DEFAULT),
                 own,
                 PeerNetwork.none(),
+                MemberDisk.REAL,
                 NodeObservers.NONE);
         node.publishSelf(List.of()).get();
         return node;
     }
 
     @Test
-    void a_member_is_known_to_all_once_it_has_published_itself() throws Exception {
+    void published_member_appears_in_the_registry() throws Exception {
         try (Node node = start(1 << 30)) {
             assertThat(node.leaderKnown()).isTrue();
             assertThat(node.leaderChanges()).isEqualTo(1);
@@ -101,7 +102,7 @@ final class NodeTest {
     }
 
     @Test
-    void a_member_that_is_restarted_before_a_snapshot_is_due_takes_it_nevertheless() throws Exception {
+    void snapshot_count_accumulates_across_restarts() throws Exception {
         long snapshotCount = 6;
         long applied = 0;
         while (applied < snapshotCount) {
@@ -136,7 +137,7 @@ final class NodeTest {
                 .hasMessageContaining("the log in " + wal + " is missing");
     }
 
-    /** What the files of a directory hold, by name. */
+    /** Returns the contents of a directory's files by name. */
     private static Map<String, byte[]> contents(Path top) throws IOException {
         Map<String, byte[]> contents = new TreeMap<>();
         try (Stream<Path> files = Files.list(top)) {
@@ -157,7 +158,7 @@ final class NodeTest {
     }
 
     @Test
-    void a_log_that_ends_before_the_store_is_refused_and_left_as_it_was() throws Exception {
+    void log_that_ends_before_the_store_is_rejected_and_left_unchanged() throws Exception {
         start(1 << 30).close();
         Path data = directory.resolve("data");
         Path wal = data.resolve("wal");
@@ -173,9 +174,9 @@ final class NodeTest {
         assertThatThrownBy(() -> start(1 << 30))
                 .isInstanceOf(UnusableFilesException.class)
                 .hasMessageMatching("cannot open the log: the log in " + Pattern.quote(wal.toString())
-                        + " ends, with its snapshots, at entry \\d+, though the store in "
-                        + Pattern.quote(data.resolve("store").toString()) + " holds what its entry " + applied
-                        + " wrote.*member remove.*");
+                        + " ends at entry \\d+, but the store in "
+                        + Pattern.quote(data.resolve("store").toString()) + " has applied entry " + applied
+                        + "\\..*member remove.*");
         assertThat(contents(wal)).usingRecursiveComparison().isEqualTo(older);
         assertThat(contents(data.resolve("snap"))).usingRecursiveComparison().isEqualTo(vote);
 
@@ -184,7 +185,7 @@ final class NodeTest {
     }
 
     @Test
-    void the_log_of_another_cluster_is_refused() throws Exception {
+    void log_of_another_cluster_is_rejected() throws Exception {
         start(1 << 30).close();
         Path data = directory.resolve("data");
         Path ours = directory.resolve("ours");
@@ -198,15 +199,15 @@ final class NodeTest {
         Files.move(data, directory.resolve("theirs"));
         Files.move(ours, data);
         for (String part : List.of("", "wal", "snap", "store")) {
-            Files.delete(data.resolve(part).resolve(OwnerFile.NAME)); // as written by the previous version
+            Files.delete(data.resolve(part).resolve("owner")); // as written by the previous version
         }
         assertThatThrownBy(() -> start(1 << 30))
                 .isInstanceOf(UnusableFilesException.class)
                 .hasMessage("cannot open the log: the log in " + data.resolve("wal")
-                        + " is, with its snapshots, of another cluster than the store in " + data.resolve("store"));
+                        + " belongs to a different cluster than the store in " + data.resolve("store"));
     }
 
-    /** Loops of which one cannot be had. */
+    /** A list of event loops that throws when it is read. */
     private static final class BrokenLoops extends AbstractList<EventLoop> {
         @Override
         public EventLoop get(int index) {
@@ -220,7 +221,7 @@ final class NodeTest {
     }
 
     @Test
-    void a_start_that_fails_once_the_log_runs_leaves_nothing_behind() throws Exception {
+    void failed_start_releases_threads_and_files_after_raft_has_started() throws Exception {
         assertThatThrownBy(() -> start(1 << 30, 10_000, new BrokenLoops()))
                 .isInstanceOf(AssertionError.class)
                 .hasMessage("no such loop, on purpose");
@@ -231,7 +232,7 @@ final class NodeTest {
     }
 
     @Test
-    void a_reader_is_told_why_its_barrier_failed() throws Exception {
+    void read_barrier_fails_after_close() throws Exception {
         Node node = start(1 << 30);
         node.close();
         List<@Nullable ApiError> errors = new ArrayList<>();
@@ -240,7 +241,7 @@ final class NodeTest {
     }
 
     @Test
-    void a_full_store_refuses_and_raises_the_alarm() throws Exception {
+    void exceeded_quota_rejects_the_write_and_raises_the_alarm() throws Exception {
         try (Node node = start(1)) {
             CompletableFuture<ApiError> error = new CompletableFuture<>();
             assertThat(node.rejectsForSpace(0, Runnable::run, error::complete)).isFalse();

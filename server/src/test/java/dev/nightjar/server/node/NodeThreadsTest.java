@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Timeout;
 final class NodeThreadsTest {
 
     @Test
-    @Timeout(8) // by default Java's executor waits for what is due later, and the close for ten seconds
-    void a_close_does_not_wait_for_what_is_due_later() {
+    @Timeout(8) // shorter than the shutdown timeout, which a pending delayed task would exhaust
+    void close_cancels_delayed_tasks() {
         NodeThreads threads = new NodeThreads();
         Future<?> later = threads.ticker().schedule(() -> {}, 1, TimeUnit.HOURS);
         threads.close();
@@ -29,11 +29,11 @@ final class NodeThreadsTest {
     }
 
     @Test
-    void too_many_long_reads_are_refused_and_scans_for_watchers_go_on() throws Exception {
+    void read_queue_is_bounded_and_does_not_block_history_scans() throws Exception {
         try (NodeThreads threads = new NodeThreads()) {
             CountDownLatch release = new CountDownLatch(1);
             int accepted = fill(threads.readers(), release);
-            assertThat(accepted).isEqualTo(NodeThreads.READERS + NodeThreads.QUEUED_READS);
+            assertThat(accepted).isEqualTo(NodeThreads.READER_THREADS + NodeThreads.MAX_QUEUED_READS);
             CompletableFuture<String> scanned = new CompletableFuture<>();
             threads.history()
                     .execute(() -> scanned.complete(Thread.currentThread().getName()));
@@ -43,7 +43,7 @@ final class NodeThreadsTest {
     }
 
     @Test
-    void scrapes_go_on_while_long_reads_wait_and_are_bounded_themselves() throws Exception {
+    void scrape_queue_is_bounded_and_independent_of_reads() throws Exception {
         try (NodeThreads threads = new NodeThreads()) {
             CountDownLatch release = new CountDownLatch(1);
             fill(threads.readers(), release);
@@ -52,17 +52,17 @@ final class NodeThreadsTest {
                     .execute(() -> scraped.complete(Thread.currentThread().getName()));
             assertThat(scraped.get()).startsWith("nightjar-scrape");
             assertThat(fill(threads.scrapes(), release))
-                    .isBetween(NodeThreads.QUEUED_SCRAPES, NodeThreads.QUEUED_SCRAPES + 1);
+                    .isBetween(NodeThreads.MAX_QUEUED_SCRAPES, NodeThreads.MAX_QUEUED_SCRAPES + 1);
             release.countDown();
         }
     }
 
     @Test
-    void hashes_take_no_reader_and_are_bounded_themselves() throws Exception {
+    void hash_queue_is_bounded_and_does_not_block_reads() throws Exception {
         try (NodeThreads threads = new NodeThreads()) {
             CountDownLatch release = new CountDownLatch(1);
             assertThat(fill(threads.hashes(), release))
-                    .isBetween(NodeThreads.QUEUED_HASHES, NodeThreads.QUEUED_HASHES + 1);
+                    .isBetween(NodeThreads.MAX_QUEUED_HASHES, NodeThreads.MAX_QUEUED_HASHES + 1);
             CompletableFuture<String> read = new CompletableFuture<>();
             threads.readers().execute(() -> read.complete(Thread.currentThread().getName()));
             assertThat(read.get()).startsWith("nightjar-reader");
@@ -71,12 +71,12 @@ final class NodeThreadsTest {
     }
 
     @Test
-    void a_periodic_task_goes_on_after_a_failure() throws Exception {
+    void periodic_task_continues_after_a_failure() throws Exception {
         try (NodeThreads threads = new NodeThreads()) {
             CountDownLatch runs = new CountDownLatch(2);
-            threads.every(1, () -> {
+            NodeThreads.repeat(threads.ticker(), 1, () -> {
                 runs.countDown();
-                throw new IllegalStateException("planted");
+                throw new IllegalStateException("injected");
             });
             runs.await();
         }
@@ -101,7 +101,7 @@ final class NodeThreadsTest {
     }
 
     @Test
-    void after_the_end_nothing_is_taken() {
+    void tasks_are_rejected_after_close() {
         NodeThreads threads = new NodeThreads();
         threads.close();
         assertThatThrownBy(() -> threads.readers().execute(() -> {})).isInstanceOf(RejectedExecutionException.class);

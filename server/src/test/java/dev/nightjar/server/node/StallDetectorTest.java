@@ -28,7 +28,7 @@ class StallDetectorTest {
     }
 
     @Test
-    void a_blocked_step_is_a_stall_until_it_ends_and_the_cause_is_named() {
+    void blocked_step_is_reported_by_its_cause_until_it_ends() {
         apply.begin();
         log.begin();
         assertNoStall(SAMPLES, 1);
@@ -44,7 +44,7 @@ class StallDetectorTest {
     }
 
     @Test
-    void slow_steps_are_no_stall() {
+    void slow_steps_are_not_a_stall() {
         for (int step = 0; step < 5; step++) {
             log.begin();
             assertNoStall(SAMPLES, 0);
@@ -53,7 +53,7 @@ class StallDetectorTest {
     }
 
     @Test
-    void a_long_computation_is_no_stall_but_blocking_after_it_is() {
+    void long_computation_is_not_a_stall_but_blocking_after_it_is() {
         apply.begin();
         assertNoStall(10 * SAMPLES, 10);
         assertThat(detector.isSlow()).isFalse();

@@ -12,6 +12,7 @@ import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.node.Node.NodeObservers;
 import dev.nightjar.server.node.datadir.Identity;
+import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import dev.nightjar.server.node.maintenance.CompactionSettings;
 import dev.nightjar.wire.EventLoops;
@@ -27,7 +28,7 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
-/** Three nodes in one process, each with a loop of its own. */
+/** A cluster of three nodes in one process, each with its own event loop. */
 public final class ThreeMembers implements AutoCloseable {
     public static final List<MemberId> ALL =
             LongStream.rangeClosed(1, 3).mapToObj(MemberId::new).toList();
@@ -66,6 +67,7 @@ public final class ThreeMembers implements AutoCloseable {
                         CompactionSettings.DEFAULT),
                 List.of(loop(member)),
                 network.of(member),
+                MemberDisk.REAL,
                 NodeObservers.NONE);
         running.put(member, node);
     }
@@ -90,12 +92,12 @@ public final class ThreeMembers implements AutoCloseable {
     public Node node(MemberId member) {
         Node node = running.get(member);
         if (node == null) {
-            throw new IllegalStateException(member + " does not run");
+            throw new IllegalStateException(member + " is not running");
         }
         return node;
     }
 
-    /** Waits for a member that leads, other than one that does not count. */
+    /** Waits for a leader other than the given member. */
     public MemberId awaitLeader(@Nullable MemberId besides) {
         while (true) {
             for (Map.Entry<MemberId, Node> each : running.entrySet()) {
@@ -113,7 +115,7 @@ public final class ThreeMembers implements AutoCloseable {
         }
     }
 
-    /** What everything acknowledged before has left on a member: each key with its revision and version. */
+    /** Returns each key of a member with its revision and version, after a read barrier. */
     List<String> contents(MemberId member) {
         CompletableFuture<@Nullable ApiError> barrier = new CompletableFuture<>();
         EventLoop loop = loop(member);
@@ -137,6 +139,5 @@ public final class ThreeMembers implements AutoCloseable {
             stop(member);
         }
         loops.close();
-        network.close();
     }
 }

@@ -29,7 +29,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Clients write on all members at once; each key is written once, so that its version tells how often it was. */
+/**
+ * Clients write to all members concurrently. Each key is written once, so its version shows how often the write was
+ * applied.
+ */
 @Timeout(300)
 @Tag("full")
 final class ThreeMembersTest {
@@ -60,7 +63,7 @@ final class ThreeMembersTest {
         return result;
     }
 
-    /** All members hold the same, each key written once, and everything acknowledged among it. */
+    /** Asserts that all members have the same keys, each written once, including all acknowledged ones. */
     private void requireAgreement(ThreeMembers cluster) {
         List<String> contents = cluster.contents(ThreeMembers.ALL.getFirst());
         for (MemberId member : ThreeMembers.ALL) {
@@ -72,7 +75,7 @@ final class ThreeMembersTest {
     }
 
     @Test
-    void each_member_takes_writes_and_all_apply_them_once_in_one_order() throws Exception {
+    void writes_to_all_members_are_applied_once_in_the_same_order() throws Exception {
         try (ThreeMembers cluster = new ThreeMembers(directory)) {
             List<CompletableFuture<Result>> results = new ArrayList<>();
             for (int i = 0; i < WRITES; i++) {
@@ -89,7 +92,7 @@ final class ThreeMembersTest {
     }
 
     @Test
-    void a_member_without_the_others_gives_back_disk_space_without_waiting_for_them() throws Exception {
+    void defragmentation_without_a_quorum_does_not_wait_for_a_leader() throws Exception {
         try (ThreeMembers cluster = new ThreeMembers(directory)) {
             MemberId alone = ThreeMembers.ALL.getFirst();
             assertThat(put(cluster, alone, "before").join()).isInstanceOf(Result.Put.class);
@@ -118,7 +121,7 @@ final class ThreeMembersTest {
         });
     }
 
-    /** What was acknowledged anywhere is there for whoever asks now. */
+    /** Checks that a linearizable read sees an acknowledged key. */
     private void read(ThreeMembers cluster, MemberId member, String key) {
         Node node = cluster.running(member);
         if (node != null) {
@@ -148,7 +151,7 @@ final class ThreeMembersTest {
     }
 
     @Test
-    void clients_do_not_notice_that_the_leader_is_cut_off() throws Exception {
+    void no_write_fails_when_the_leader_is_partitioned() throws Exception {
         try (ThreeMembers cluster = new ThreeMembers(directory)) {
             ThreeMembers.ALL.forEach(member -> beginLoad(cluster, member));
             for (int round = 0; round < ROUNDS; round++) {
@@ -170,7 +173,7 @@ final class ThreeMembersTest {
     }
 
     @Test
-    void clients_of_the_others_do_not_notice_that_a_member_stops() throws Exception {
+    void stopping_a_member_does_not_fail_writes_to_the_others() throws Exception {
         Random random = new Random();
         try (ThreeMembers cluster = new ThreeMembers(directory)) {
             ThreeMembers.ALL.forEach(member -> beginLoad(cluster, member));

@@ -19,6 +19,7 @@ import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.Node.NodeObservers;
 import dev.nightjar.server.node.NodeSettings;
 import dev.nightjar.server.node.datadir.Identity;
+import dev.nightjar.server.node.datadir.MemberDisk;
 import dev.nightjar.server.node.maintenance.CompactionSettings;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.wire.EventLoops;
@@ -85,6 +86,7 @@ final class WatcherQuotaTest {
                         CompactionSettings.DEFAULT),
                 loops.all(),
                 PeerNetwork.none(),
+                MemberDisk.REAL,
                 NodeObservers.NONE);
         HeaderWriter headers = new HeaderWriter(3, 5, node::term);
         WatchServer watches = new WatchServer(node, headers, new DeafObserver());

@@ -26,29 +26,28 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The files of a member:
+ * The locked data directory of a member. A directory with foreign content is rejected and left unchanged. Not
+ * thread-safe.
  *
  * <pre>
- *   wal/     the consensus log, unless --wal-dir names another directory
- *   store/   the keys: segments
- *   snap/    consensus snapshots: hard links
- *   reserve  room for the day when the disk is full
- *   fixtures certificates that were made for ports without one
- *   LOCK     held for as long as a process uses the directory
- *   format   the version of this layout, and whose files these are
- *   owner    ties log, store and snapshots to this directory, see {@link Ownership}
- *   peers    what this member knows of its own and its peers' runs, see {@link PeerLedger}
- *   founding there while the files of a new member are made, see {@link MemberInitializer}
+ *   wal/      the Raft log, unless --wal-dir is set
+ *   store/    the segments of the key-value store
+ *   snap/     Raft snapshots, which are hard links to segments
+ *   fixtures/ self-signed certificates
+ *   reserve   space reserved for a full disk, see {@link DiskReserve}
+ *   LOCK      locked while a process uses the directory
+ *   format    the layout version, cluster ID and member ID
+ *   owner     ties the log, store and snapshots to this directory, see {@link Ownership}
+ *   peers     the runs of this member and its peers, see {@link PeerLedger}
+ *   founding  a marker that exists during {@link MemberInitializer#bootstrap}
  * </pre>
- *
- * <p>A directory that holds anything else is not touched. Used by the thread that starts or stops the server.
  */
 public final class DataDirectory implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
     private static final Pattern VERSION = Pattern.compile("nightjar (\\d+)\n");
     private static final Pattern FORMAT =
             Pattern.compile("nightjar 1\ncluster ([0-9a-f]{1,16})\nmember ([0-9a-f]{1,16})\n");
-    /** Names that a refusal tells: enough to know the place by, and a line that can be read. */
+    /** The number of foreign files that an error message lists. */
     private static final int NAMES_TOLD = 5;
 
     private static final String FORMAT_TEMPORARY = "format.tmp";
@@ -63,7 +62,7 @@ public final class DataDirectory implements AutoCloseable {
     static final String FOUNDING = "founding";
     private static final String FIXTURES = "fixtures";
 
-    /** In the root of a fresh volume, which is often mounted right at the data directory. */
+    /** Exists in the root of a fresh volume, which is often mounted directly at the data directory. */
     static final String FILE_SYSTEMS_OWN = "lost+found";
 
     private static final Set<String> OWN_NAMES = Set.of(
@@ -80,64 +79,62 @@ public final class DataDirectory implements AutoCloseable {
             PeerLedger.NAME);
 
     private final Path root;
+
+    private final @Nullable Path logDirectory;
+
     private final Identity identity;
     private final DirectoryLock lock;
     private final Ownership ownership;
 
-    private DataDirectory(Path root, Identity identity, DirectoryLock lock, Ownership ownership) {
-        this.ownership = ownership;
-        this.root = root;
-        this.identity = identity;
-        this.lock = lock;
-    }
-
-    /**
-     * Takes a directory, creating it if needed.
-     *
-     * @param logDirectory {@code --wal-dir}, or null for the default
-     * @param whenFresh who the member is if the directory is new
-     * @throws UnusableFilesException if it belongs to something else or is in use
-     */
-    static DataDirectory open(Path root, @Nullable Path logDirectory, Identity whenFresh)
-            throws UnusableFilesException {
-        try {
-            create(root);
-            refuseForeign(root, namesBesideLog(root, logDirectory));
-            DirectoryLock lock = lock(root);
-            try {
-                return open(root, logDirectory, whenFresh, lock);
-            } catch (IOException | UnusableFilesException | RuntimeException e) {
-                lock.close();
-                throw e;
-            }
-        } catch (IOException e) {
-            throw new UnusableFilesException("cannot use the data directory " + root + ": " + e, e);
-        }
-    }
-
-    /** Makes the directory, for its owner only, if there is none. */
-    static void create(Path root) throws IOException {
-        if (!Files.exists(root)) {
-            OwnerOnlyFiles.createDirectories(root);
-        }
-    }
-
-    private static DataDirectory open(Path root, @Nullable Path logDirectory, Identity whenFresh, DirectoryLock lock)
+    private DataDirectory(Path root, @Nullable Path logDirectory, Identity whenFresh, DirectoryLock lock)
             throws IOException, UnusableFilesException {
         if (!Files.exists(root.resolve(FORMAT_FILE))) {
             Ownership.requireUnused(root, logDirectory);
             writeFormat(root, whenFresh);
         }
         warnOfStrangers(root, namesBesideLog(root, logDirectory));
-        Identity identity = readFormat(root);
-        Ownership ownership = Ownership.acquire(root, logDirectory, identity);
+        this.root = root;
+        this.logDirectory = logDirectory;
+        this.lock = lock;
+        this.identity = readFormat(root);
+        this.ownership = Ownership.acquire(root, logDirectory, identity);
         restrictExisting(root, ownership.wal());
-        return new DataDirectory(root, identity, lock, ownership);
     }
 
     /**
-     * Makes files owner-only that an earlier version, or a copy, left accessible to others. The data directory,
-     * {@code --wal-dir} and the target of a link belong to the operator and keep their modes.
+     * Opens and locks a data directory, creating it if needed.
+     *
+     * @param logDirectory {@code --wal-dir}, or null for the default
+     * @param whenFresh the identity to record if the directory is new
+     * @throws UnusableFilesException if the directory has foreign content or is in use
+     */
+    public static DataDirectory open(Path root, @Nullable Path logDirectory, Identity whenFresh)
+            throws UnusableFilesException {
+        try {
+            create(root);
+            refuseForeign(root, namesBesideLog(root, logDirectory));
+            DirectoryLock lock = lock(root);
+            try {
+                return new DataDirectory(root, logDirectory, whenFresh, lock);
+            } catch (IOException | UnusableFilesException | RuntimeException e) {
+                lock.close();
+                throw e;
+            }
+        } catch (IOException e) {
+            throw UnusableFilesException.of(root, e);
+        }
+    }
+
+    /** Creates the directory with owner-only permissions, unless it exists. */
+    static void create(Path root) throws IOException {
+        if (!Files.exists(root)) {
+            OwnerOnlyFiles.createDirectories(root);
+        }
+    }
+
+    /**
+     * Restricts files to their owner if an older version or a copy left them accessible to others. The data directory
+     * itself, {@code --wal-dir} and link targets belong to the operator and keep their modes.
      */
     private static void restrictExisting(Path root, Path wal) {
         IOException failure = null;
@@ -195,13 +192,13 @@ public final class DataDirectory implements AutoCloseable {
         foreign.removeAll(Set.of(LOCK, FIXTURES, FILE_SYSTEMS_OWN));
         if (foreign.contains("member")) {
             throw new UnusableFilesException("the data directory " + root
-                    + " belongs to an etcd server. To take its data over, stop etcd and make another directory: "
+                    + " belongs to an etcd server. To migrate its data, stop etcd and restore into a new directory: "
                     + "nightjar snapshot restore " + root.resolve("member/snap/db")
                     + " --skip-hash-check --data-dir=DIRECTORY");
         }
         if (!foreign.isEmpty() && OWN_NAMES.containsAll(foreign)) {
             throw new UnusableFilesException("the data directory " + root
-                    + " is not complete: a restore into it was cut off. Remove it and restore again");
+                    + " is incomplete: a restore into it was interrupted. Remove it and restore again");
         }
         if (!foreign.isEmpty()) {
             throw new UnusableFilesException(
@@ -214,7 +211,7 @@ public final class DataDirectory implements AutoCloseable {
         return names.size() <= NAMES_TOLD ? some : some + " and " + (names.size() - NAMES_TOLD) + " more";
     }
 
-    /** Makes the directory a member's, durably. */
+    /** Durably writes the {@code format} file, which marks the directory as initialized. */
     static void writeFormat(Path root, Identity identity) throws IOException {
         String text = "nightjar 1\ncluster " + Long.toHexString(identity.clusterId()) + "\nmember "
                 + identity.memberId() + "\n";
@@ -247,7 +244,7 @@ public final class DataDirectory implements AutoCloseable {
                     file + " has format " + version.group(1) + "; this version reads format 1 only");
         }
         if (!matcher.matches()) {
-            throw new UnusableFilesException(file + " is not of a form that this version knows: it begins with \""
+            throw new UnusableFilesException(file + " has an unknown format: it begins with \""
                     + text.lines().findFirst().orElse("") + "\"");
         }
         return new Identity(Long.parseUnsignedLong(matcher.group(1), 16), MemberId.parse(matcher.group(2)));
@@ -264,7 +261,7 @@ public final class DataDirectory implements AutoCloseable {
         }
     }
 
-    /** The entries of a data directory, without a {@code --wal-dir} that is inside it. */
+    /** Lists a data directory, omitting a {@code --wal-dir} that is inside it. */
     static Set<String> namesBesideLog(Path root, @Nullable Path logDirectory) throws IOException {
         Set<String> names = names(root);
         if (logDirectory != null) {
@@ -283,13 +280,18 @@ public final class DataDirectory implements AutoCloseable {
         }
     }
 
-    /** Who the member is whose files these are. */
     public Identity identity() {
         return identity;
     }
 
     public Path wal() {
         return ownership.wal();
+    }
+
+    /** Returns {@code --wal-dir}, or null if it is not set. */
+    @Nullable
+    Path logDirectory() {
+        return logDirectory;
     }
 
     Ownership ownership() {
@@ -312,7 +314,7 @@ public final class DataDirectory implements AutoCloseable {
         return root.resolve(RESERVE);
     }
 
-    /** Gives the directory free. */
+    /** Unlocks the directory. */
     @Override
     public void close() throws IOException {
         try (lock) {

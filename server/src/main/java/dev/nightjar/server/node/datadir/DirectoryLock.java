@@ -16,10 +16,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The exclusive lock on a directory's {@code LOCK} file, against other processes and other servers in this JVM.
+ * The exclusive lock on a directory's {@code LOCK} file, held against other processes and other servers in this JVM.
  *
- * <p>On POSIX systems, closing any descriptor of a file releases all locks that the process holds on it. So a file that
- * is locked in this JVM must not even be opened again, and a table keeps track of them.
+ * <p>On POSIX systems, closing any descriptor of a file releases all locks that the process holds on it. A file that is
+ * locked in this JVM must therefore not be opened again, so a table tracks the locked directories.
  */
 final class DirectoryLock implements Closeable {
     private static final Map<Path, Object> HELD = new ConcurrentHashMap<>();
@@ -37,9 +37,9 @@ final class DirectoryLock implements Closeable {
     /**
      * Locks an existing directory.
      *
-     * @param kind names the directory in the error
-     * @param advice is appended to the error
-     * @throws UnusableFilesException if it is locked already
+     * @param kind describes the directory in the error message
+     * @param advice a suffix for the error message
+     * @throws UnusableFilesException if the directory is already locked
      */
     static DirectoryLock acquire(Path directory, String kind, String advice)
             throws IOException, UnusableFilesException {
@@ -59,7 +59,7 @@ final class DirectoryLock implements Closeable {
                 throw new UnusableFilesException(inUse + "process" + advice);
             }
             return new DirectoryLock(real, token, file);
-        } catch (OverlappingFileLockException e) { // by a copy of this class in another class loader
+        } catch (OverlappingFileLockException e) { // locked by a copy of this class in another class loader
             throw new UnusableFilesException(inUse + "server in this process" + advice, e);
         } finally {
             if (!locked) {
@@ -68,7 +68,7 @@ final class DirectoryLock implements Closeable {
         }
     }
 
-    /** Idempotent. */
+    /** Releases the lock. Idempotent. */
     @Override
     public void close() throws IOException {
         release(directory, token, file);

@@ -5,7 +5,7 @@
 package dev.nightjar.server.node.datadir;
 
 import dev.nightjar.common.fs.OwnerOnlyFiles;
-import dev.nightjar.server.node.proposal.PendingWrite;
+import dev.nightjar.core.apply.CommandType;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
@@ -16,280 +16,253 @@ import java.nio.file.StandardOpenOption;
 import java.util.SplittableRandom;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Room on the disk that is put by for the day when it is full: a file that is given back piece by piece. Any thread.
+ * A file that reserves disk space, and is truncated step by step when a write that must succeed finds the disk full.
+ * Thread-safe.
  *
- * <pre>
- *   IN FULL     all of the reserve is there: every write is taken
- *   TOUCHED     a write that was promised did not fit. A piece of the reserve made room for it. What adds data is refused;
- *               deletes, compactions and what the member itself has to write go on at the cost of the reserve
- *   LOW         little is left, and is kept for starts, compactions and alarms: deletes are refused, too
- * </pre>
+ * <ul>
+ *   <li>While the reserve is intact, all writes are accepted.
+ *   <li>Once it is <em>in use</em>, writes that add data are rejected. Deletes, compactions and the member's own
+ *       writes continue at its expense.
+ *   <li>Below {@link #LOW_BYTES}, deletes and lease commands are rejected too.
+ *   <li>When it is empty, writers block until space is freed: a committed entry must be applied, and a process that
+ *       exited instead would fail again after its restart.
+ * </ul>
  *
- * <p>Packing is lent what is above that: it writes a file before it removes others, so the reserve grows with the
- * store.
- *
- * <p>If nothing at all is left, whoever has to write waits until somebody frees space: an entry that is in the log has
- * to be applied, and a process that ends instead would not get further at its next start. Once the disk has room
- * enough, the reserve is filled anew.
+ * <p>A segment merge writes a new file before it deletes the old ones. It may borrow everything above {@link
+ * #LOW_BYTES}, so the reserve grows with the store. The reserve is refilled when the disk has enough free space.
  */
 public final class DiskReserve implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DiskReserve.class);
 
-    /** Holds the entries of the largest size that may be on their way when the disk fills, twice: in log and store. */
-    static final long BYTES = 16 << 20;
+    /** Holds the entries that may be in flight when the disk fills, once in the log and once in the store. */
+    static final long BASE_BYTES = 16 << 20;
 
-    /** What one write that does not fit gets, or several of them if that is too little. */
+    /** Released per failed write attempt. */
     static final long STEP_BYTES = 256 << 10;
 
-    /** Left to others when the reserve is filled on a disk that is still full. */
-    static final long LEFT_BYTES = 1 << 20;
+    /** Left free when the reserve is refilled on a disk that is still full. */
+    static final long HEADROOM_BYTES = 1 << 20;
 
-    /** Kept for starts, each of which writes some kilobytes, and for compaction. */
+    /** Kept for restarts, compactions and alarms. */
     static final long LOW_BYTES = 4 << 20;
 
-    /** Beside the reserve so much has to be free before data is taken again: else it would be full at once. */
+    /** The free space required before data is accepted again, so that the disk does not fill up again at once. */
     static final long MARGIN_BYTES = 16 << 20;
 
-    private static final long WAIT_MILLIS = 200;
-    private static final long MOST_FREQUENT_LINE_NANOS = TimeUnit.SECONDS.toNanos(30);
+    private static final long RETRY_MILLIS = 200;
+    private static final long LOG_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     private final Path file;
-    private final Disk disk;
-    private final CountDownLatch closing = new CountDownLatch(1);
-    private volatile long held;
-    private volatile boolean touched;
+    private final LongSupplier usableBytes;
+    private final LongSupplier logUsableBytes;
+    private final CountDownLatch closed = new CountDownLatch(1);
+    private volatile long reservedBytes;
+    private volatile boolean inUse;
+    private volatile long inUseSinceNanos = System.nanoTime();
     private volatile long sampledUsableBytes;
-    private volatile long touchedNanos;
-    private volatile Disk logDisk = () -> Long.MAX_VALUE;
     private volatile boolean exhausted;
-    /** When it was last said that writes wait. Guarded by this. */
-    private long toldNanos;
 
-    private boolean told;
-
-    /** What is asked of the disk; tests have one of their own. */
-    public interface Disk {
-        /** Bytes that this process may still write, much if that is not known. */
-        long usableBytes();
-    }
-
-    private DiskReserve(Path file, Disk disk) throws IOException {
-        this.file = file;
-        this.disk = disk;
-        this.held = Files.exists(file) ? Files.size(file) : 0;
-        this.touched = held < BYTES && !hasRoomFor(BYTES);
-        this.touchedNanos = System.nanoTime();
-    }
-
-    /** The reserve of a data directory that exists. */
-    public static DiskReserve of(Path file, Disk disk) throws IOException {
-        DiskReserve reserve = new DiskReserve(file, disk);
-        if (reserve.touched) {
-            LOG.atWarn()
-                    .addKeyValue("path", file)
-                    .addKeyValue("usable-bytes", disk.usableBytes())
-                    .addKeyValue("reserve-bytes", reserve.held)
-                    .log("the disk is full; nothing is taken that adds data");
-        }
-        return reserve;
-    }
-
-    /** Whether what adds data is to be refused. */
-    public boolean isTouched() {
-        return touched;
-    }
-
-    /** Sets the disk of the log, if that is not in the data directory. It has no reserve. */
-    void setLogDisk(Disk newLogDisk) {
-        logDisk = newLogDisk;
-    }
-
-    /** Whether a write has failed for lack of space, or will as soon as the preallocated files are used up. */
-    public boolean isFull() {
-        return touched || exhausted;
-    }
+    /** The earliest time at which blocked writes are logged again. Guarded by this. */
+    private long nextLogNanos = System.nanoTime();
 
     /**
-     * Measures the free space for {@link #isFull} and {@link #maxBytesInFlight}; on the maintenance thread,
-     * periodically.
+     * @param usableBytes the free space on the disk of the data directory
+     * @param logUsableBytes the free space on the disk of {@code --wal-dir}, which has no reserve
      */
+    public DiskReserve(Path file, LongSupplier usableBytes, LongSupplier logUsableBytes) throws IOException {
+        this.file = file;
+        this.usableBytes = usableBytes;
+        this.logUsableBytes = logUsableBytes;
+        this.reservedBytes = Files.exists(file) ? Files.size(file) : 0;
+        this.inUse = reservedBytes < BASE_BYTES && !canGrowTo(BASE_BYTES);
+        if (inUse) {
+            LOG.atWarn()
+                    .addKeyValue("path", file)
+                    .addKeyValue("usable-bytes", usableBytes.getAsLong())
+                    .addKeyValue("reserve-bytes", reservedBytes)
+                    .log("the disk is full; rejecting writes that add data");
+        }
+    }
+
+    /** Returns whether the disk has been full and the reserve has not been restored since. */
+    public boolean isInUse() {
+        return inUse;
+    }
+
+    /** Returns whether a write has failed for lack of space, or will once the preallocated files are used up. */
+    public boolean isFull() {
+        return inUse || exhausted;
+    }
+
+    /** Samples the free space for {@link #isFull} and {@link #maxBytesInFlight}. Maintenance thread only. */
     public void measure() {
-        sampledUsableBytes = Math.min(disk.usableBytes(), logDisk.usableBytes());
+        sampledUsableBytes = Math.min(usableBytes.getAsLong(), logUsableBytes.getAsLong());
         exhausted = sampledUsableBytes < (exhausted ? LOW_BYTES : STEP_BYTES);
     }
 
     /**
-     * The bytes of entries that may be in flight. They have to be written even if the disk fills meanwhile, so unless
-     * it is far from full they must fit into the reserve.
+     * Returns the bytes of entries that may be in flight. They must be written even if the disk fills meanwhile, so
+     * unless it is far from full they must fit into the reserve.
      */
     public long maxBytesInFlight() {
-        return Math.max(BYTES / 4, sampledUsableBytes / 256);
+        return Math.max(BASE_BYTES / 4, sampledUsableBytes / 256);
     }
 
-    /** Whether a write that waits is to be refused although it was taken: it would use up what is left. */
-    public boolean refuses(PendingWrite write) {
-        if (!touched) {
+    /**
+     * Returns whether a queued write must be rejected to protect the reserve. A write that was admitted after the disk
+     * filled has been checked not to add data; an earlier one has not.
+     */
+    public boolean shouldReject(CommandType type, long submittedNanos) {
+        if (!inUse) {
             return false;
         }
-        return switch (write.type()) {
-            case PUT, TXN, LEASE_GRANT -> held < LOW_BYTES || write.submittedNanos() - touchedNanos < 0;
-            case DELETE_RANGE, LEASE_REVOKE, LEASE_EXPIRE, LEASE_RENEW, LEASE_CLOCK -> held < LOW_BYTES;
+        return switch (type) {
+            case PUT, TXN, LEASE_GRANT -> reservedBytes < LOW_BYTES || submittedNanos - inUseSinceNanos < 0;
+            case DELETE_RANGE, LEASE_REVOKE, LEASE_EXPIRE, LEASE_RENEW, LEASE_CLOCK -> reservedBytes < LOW_BYTES;
             case COMPACTION, MEMBER_SET, MEMBER_CHANGE, ALARM, AUTH, DOWNGRADE, CLUSTER_VERSION -> false;
         };
     }
 
     /**
-     * A write that must not fail has failed. Makes room if the reason was that there was none, and waits if it cannot.
+     * Handles the failure of a write that must succeed. If the disk is full, releases a step of the reserve or, if
+     * there is none, blocks briefly.
      *
-     * @return whether to try again
+     * @return whether to retry the write
      */
-    public boolean makeRoom(IOException failure) {
-        return isForWantOfRoom(failure) && (use(failure) || awaitRoom(failure));
+    public boolean reclaimSpace(IOException failure) {
+        return isOutOfSpace(failure) && (releaseStep(failure) || awaitSpace());
     }
 
-    private synchronized boolean use(IOException failure) {
-        touch(failure);
-        return giveBack();
-    }
-
-    /**
-     * Lets packing, which gives more back than it takes, have what nobody else may touch.
-     *
-     * @return whether there is more room now than there was
-     */
+    /** Lends the reserve to a segment merge that has found the disk full; returns whether space was released. */
     public synchronized boolean lend(Exception failure) {
-        if (!(failure instanceof IOException io) || !isForWantOfRoom(io)) {
+        if (!(failure instanceof IOException io) || !isOutOfSpace(io)) {
             return false;
         }
-        touch(io);
+        markInUse(io);
         return lend();
     }
 
-    /** The same for what does not tell why it failed. */
+    /** Releases everything above {@link #LOW_BYTES} if the reserve is in use; returns whether space was released. */
     public synchronized boolean lend() {
-        if (!touched || held <= LOW_BYTES) {
+        if (!inUse || reservedBytes <= LOW_BYTES) {
             return false;
         }
         shrinkTo(LOW_BYTES);
-
         return true;
     }
 
-    private boolean isForWantOfRoom(IOException failure) {
+    /**
+     * Restores the reserve as far as the free space allows. On a disk that stays full, this claims the space that a
+     * compaction has freed before other processes do.
+     *
+     * @param mergeBytes the space that a segment merge needs before it frees any
+     */
+    public synchronized void refill(long mergeBytes) {
+        if (!inUse && reservedBytes > BASE_BYTES + mergeBytes) {
+            shrinkTo(BASE_BYTES + mergeBytes);
+        } else if (canGrowTo(BASE_BYTES + mergeBytes)) {
+            growTo(BASE_BYTES + mergeBytes);
+        } else if (canGrowTo(BASE_BYTES)) {
+            growTo(BASE_BYTES);
+        } else {
+            growTo(Math.min(BASE_BYTES, reservedBytes + usableBytes.getAsLong() - HEADROOM_BYTES));
+        }
+        if (inUse && reservedBytes >= BASE_BYTES && canGrowTo(BASE_BYTES)) {
+            inUse = false;
+            nextLogNanos = System.nanoTime();
+            LOG.atInfo().addKeyValue("reserve-bytes", reservedBytes).log("the disk has free space again");
+        }
+    }
+
+    private boolean isOutOfSpace(IOException failure) {
         String message = String.valueOf(failure.getMessage());
         return message.contains("No space left on device")
                 || message.contains("Disk quota exceeded")
-                || disk.usableBytes() < STEP_BYTES;
+                || usableBytes.getAsLong() < STEP_BYTES;
     }
 
-    private void touch(IOException failure) {
-        if (!touched) {
-            touchedNanos = System.nanoTime();
-            touched = true;
+    private void markInUse(IOException failure) {
+        if (!inUse) {
+            inUseSinceNanos = System.nanoTime();
+            inUse = true;
             LOG.atWarn()
-                    .addKeyValue("reserve-bytes", held)
+                    .addKeyValue("reserve-bytes", reservedBytes)
                     .addKeyValue("error", failure.getMessage())
-                    .log("the disk is full; nothing more is taken that adds data");
+                    .log("the disk is full; rejecting writes that add data");
         }
     }
 
-    private boolean giveBack() {
-        if (held == 0) {
-            return false;
+    private synchronized boolean releaseStep(IOException failure) {
+        markInUse(failure);
+        if (reservedBytes > 0) {
+            shrinkTo(Math.max(0, reservedBytes - STEP_BYTES));
+            return true;
         }
-        shrinkTo(Math.max(0, held - STEP_BYTES));
-        return true;
-    }
-
-    private void shrinkTo(long bytes) {
-        try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-            channel.truncate(bytes);
-            held = bytes;
-        } catch (IOException e) {
-            LOG.atWarn().addKeyValue("error", e.toString()).log("could not give back the reserve on the disk");
-            held = 0;
-        }
-    }
-
-    private synchronized void tellWaiting(IOException failure) {
-        long now = System.nanoTime();
-        if (!told || now - toldNanos > MOST_FREQUENT_LINE_NANOS) {
-            told = true;
-            toldNanos = now;
+        long nowNanos = System.nanoTime();
+        if (nowNanos - nextLogNanos >= 0) {
+            nextLogNanos = nowNanos + LOG_INTERVAL_NANOS;
             LOG.atError()
                     .addKeyValue("error", failure.getMessage())
-                    .log("the disk is full and the reserve used up; writes wait until there is room");
+                    .log("the disk is full and the reserve is exhausted; writes block until space is freed");
         }
+        return false;
     }
 
-    private boolean awaitRoom(IOException failure) {
-        tellWaiting(failure);
+    private boolean awaitSpace() {
         try {
-            return !closing.await(WAIT_MILLIS, TimeUnit.MILLISECONDS);
+            return !closed.await(RETRY_MILLIS, TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return false;
         }
     }
 
-    private boolean hasRoomFor(long reserve) {
-        return disk.usableBytes() >= reserve - held + MARGIN_BYTES;
+    private boolean canGrowTo(long bytes) {
+        return usableBytes.getAsLong() >= bytes - reservedBytes + MARGIN_BYTES;
     }
 
-    /**
-     * Fills what is missing, as far as the disk has room; on the maintenance thread, now and then. On a disk that stays
-     * full this takes what a compaction has given back before others do.
-     *
-     * @param packingBytes what packing may need for a file before it can give one back
-     */
-    public synchronized void refill(long packingBytes) {
-        if (!touched && held > BYTES + packingBytes) {
-            shrinkTo(BYTES + packingBytes);
-        } else if (hasRoomFor(BYTES + packingBytes)) {
-            fill(BYTES + packingBytes);
-        } else if (hasRoomFor(BYTES)) {
-            fill(BYTES);
-        } else {
-            fill(Math.min(BYTES, held + disk.usableBytes() - LEFT_BYTES));
-        }
-        if (touched && held >= BYTES && hasRoomFor(BYTES)) {
-            touched = false;
-            told = false;
-            LOG.atInfo().addKeyValue("reserve-bytes", held).log("the disk has room again");
+    private void shrinkTo(long bytes) {
+        try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
+            channel.truncate(bytes);
+            reservedBytes = bytes;
+        } catch (IOException e) {
+            LOG.atWarn().addKeyValue("error", e.toString()).log("failed to release reserved disk space");
+            reservedBytes = 0;
         }
     }
 
-    private void fill(long target) {
-        if (held >= target) {
+    private void growTo(long bytes) {
+        if (reservedBytes >= bytes) {
             return;
         }
         try (FileChannel channel = OwnerOnlyFiles.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-                Arena memory = Arena.ofConfined()) {
-            ByteBuffer piece = memory.allocate(STEP_BYTES).asByteBuffer();
-            // Noise, as file systems that compress keep no room for zeros.
-            SplittableRandom noise = new SplittableRandom(held);
-            while (piece.hasRemaining()) {
-                piece.putLong(noise.nextLong());
+                Arena arena = Arena.ofConfined()) {
+            ByteBuffer chunk = arena.allocate(STEP_BYTES).asByteBuffer();
+            // Random bytes, because a compressing file system allocates no space for zeros.
+            SplittableRandom random = new SplittableRandom(reservedBytes);
+            while (chunk.hasRemaining()) {
+                chunk.putLong(random.nextLong());
             }
-            while (held < target) {
-                piece.clear().limit((int) Math.min(STEP_BYTES, target - held));
-                while (piece.hasRemaining()) {
-                    long before = held;
-                    held = before + channel.write(piece, before);
+            while (reservedBytes < bytes) {
+                chunk.clear().limit((int) Math.min(STEP_BYTES, bytes - reservedBytes));
+                while (chunk.hasRemaining()) {
+                    long offset = reservedBytes;
+                    reservedBytes = offset + channel.write(chunk, offset);
                 }
             }
         } catch (IOException e) {
-            LOG.atWarn().addKeyValue("error", e.toString()).log("could not put by a reserve on the disk");
+            LOG.atWarn().addKeyValue("error", e.toString()).log("failed to reserve disk space");
         }
     }
 
-    /** Nobody waits for room any more. */
+    /** Makes blocked and future calls of {@link #reclaimSpace} give up instead of waiting. */
     @Override
     public void close() {
-        closing.countDown();
+        closed.countDown();
     }
 }

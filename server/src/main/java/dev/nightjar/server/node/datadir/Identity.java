@@ -11,35 +11,30 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.stream.Stream;
 
-/**
- * Who a member is, fixed when its data directory was made.
- *
- * @param clusterId the cluster's id
- * @param memberId the member's id
- */
+/** The IDs of a member and its cluster, fixed when its data directory is initialized. */
 public record Identity(long clusterId, MemberId memberId) {
-    /** Whether a data directory has one: if not, it is no member's yet. */
+    /** Returns whether the data directory has been initialized. */
     public static boolean isIn(Path directory) {
         return Files.exists(directory.resolve(DataDirectory.FORMAT_FILE));
     }
 
-    /** Whether the member has taken or got a snapshot, which always says who the members of the cluster are. */
+    /** Returns whether the data directory has a Raft snapshot, and hence a record of the cluster's members. */
     public static boolean hasSnapshot(Path directory) throws UnusableFilesException {
         try (Stream<Path> files = Files.list(directory.resolve(DataDirectory.SNAP))) {
             return files.anyMatch(file -> file.getFileName().toString().startsWith("snapshot_"));
         } catch (NoSuchFileException e) {
             return false;
         } catch (IOException e) {
-            throw new UnusableFilesException("cannot use the data directory " + directory + ": " + e, e);
+            throw UnusableFilesException.of(directory, e);
         }
     }
 
-    /** Reads that of a data directory. */
+    /** Reads the identity of an initialized data directory. */
     public static Identity read(Path directory) throws UnusableFilesException {
         try {
             return DataDirectory.readFormat(directory);
         } catch (IOException e) {
-            throw new UnusableFilesException("cannot use the data directory " + directory + ": " + e, e);
+            throw UnusableFilesException.of(directory, e);
         }
     }
 }

@@ -25,26 +25,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a member that lost its data from voting or acknowledging entries. Thread-safe.
+ * Keeps a member that has lost its data from voting or acknowledging entries. Thread-safe.
  *
- * <p>Such a member cannot notice the loss itself, so its peers remember it. Both ends of every connection exchange a
- * {@link PeerHello} before any request, and record a new peer durably before they use the connection. This needs
- * neither a leader nor a current log. A member stops if a peer knows it under another incarnation (its directory was
- * wiped) or from a run that its {@link PeerLedger} lacks (its directory is an older copy). There are two exceptions:
+ * <p>Such a member cannot detect the loss itself, so its peers do. Both ends of every connection exchange a
+ * {@link PeerHello} before any request, and durably record a new peer before they use the connection. This needs
+ * neither a leader nor a current log. A member stops if a peer has recorded it with another incarnation (its directory
+ * was wiped) or with a run that its {@link PeerLedger} lacks (its directory is an older copy). There are two
+ * exceptions:
  *
  * <ul>
- *   <li>A member that has never known a leader yields to one that has: it may have met only the wiped successor.
- *   <li>A cluster restored from a snapshot may reuse its IDs. Its members refuse survivors of the old cluster, and stop
+ *   <li>A member that has never had a leader defers to one that has, because it may have recorded only the wiped
+ *       successor.
+ *   <li>A cluster restored from a snapshot may reuse its IDs. Its members reject survivors of the old cluster, and stop
  *       only if those are a majority before the restored cluster has had a leader.
  * </ul>
  *
- * <p>If no running peer could know of the loss, the history may fork. Members of different branches refuse each other,
- * and one stops when it meets a branch with a leader, unless it has another leader itself.
+ * <p>If no running peer has a record from before the loss, the history may fork. Members of different branches reject
+ * each other, and a member stops when it connects to a branch that has a leader, unless it has a different leader
+ * itself.
  */
 public final class IdentityCheck implements Handshake {
     private static final Logger LOG = LoggerFactory.getLogger(IdentityCheck.class);
 
-    /** Anyone on the peer port can claim to be a member. */
+    /** Bounds {@link #rejected}, because any client of the peer port can claim any member ID. */
     private static final int MAX_REJECTED = 100;
 
     private final MemberId self;
@@ -64,7 +67,7 @@ public final class IdentityCheck implements Handshake {
 
     private boolean lost;
 
-    /** @param stop receives the reason if this member must stop */
+    /** @param stop receives the cause if this member must stop */
     public IdentityCheck(
             MemberId self,
             PeerLedger ledger,
@@ -107,7 +110,7 @@ public final class IdentityCheck implements Handshake {
             throw refusal("member " + self + " has lost its data");
         }
         if (!hello.hasRemaining()) {
-            return CompletableFuture.completedFuture(null); // an earlier version
+            return CompletableFuture.completedFuture(null); // an older version sends no hello
         }
         PeerHello theirs = decode(peer, hello);
         PeerHello ours = ownHello();
@@ -140,7 +143,7 @@ public final class IdentityCheck implements Handshake {
         }
     }
 
-    /** Whether a witness knows a member from a data directory other than the one that it has now. */
+    /** Returns whether a witness has recorded a member with a data directory other than its current one. */
     private static boolean isReplaced(MemberId member, PeerHello ofMember, PeerHello ofWitness) {
         Run known = ofWitness.runs().get(member.value());
         Run actual = ofMember.runs().getOrDefault(member.value(), Run.UNKNOWN);
@@ -175,8 +178,9 @@ public final class IdentityCheck implements Handshake {
     }
 
     /**
-     * Adopts the peer's run and what it knows of third members. A later run of a known peer is taken only if confirmed:
-     * neither an outdated copy nor a copy started at another address may replace what is known of the original.
+     * Records the peer's run and the runs that it reports of other members. A later run of a known peer is recorded
+     * only if confirmed, so that neither an outdated copy nor a copy started at another address replaces the record of
+     * the original.
      */
     private void record(MemberId peer, PeerHello ours, PeerHello theirs, boolean confirmed) {
         boolean newIncarnation = false;

@@ -9,7 +9,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.function.Predicate;
 
-/** What a member's files lie on: the machine's own disk, unless a test has another. Any thread. */
+/** The file systems of a member's log and store; an injection point for tests. Thread-safe. */
 public interface MemberDisk {
     MemberDisk REAL = new MemberDisk() {};
 

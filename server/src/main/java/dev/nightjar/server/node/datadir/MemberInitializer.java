@@ -87,7 +87,7 @@ public final class MemberInitializer {
                 Files.delete(root.resolve(DataDirectory.FOUNDING));
             }
         } catch (IOException e) {
-            throw new UnusableFilesException("cannot use the data directory " + root + ": " + e, e);
+            throw UnusableFilesException.of(root, e);
         }
     }
 

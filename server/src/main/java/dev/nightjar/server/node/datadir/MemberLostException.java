@@ -8,7 +8,7 @@ import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.LostStateException;
 import org.jspecify.annotations.Nullable;
 
-/** A member has lost data and must be replaced. The message says what was found and what the operator should do. */
+/** Signals that a member has lost data and must be replaced. The message gives the cause and the remedy. */
 public final class MemberLostException extends Exception {
     private static final long serialVersionUID = 1;
 
@@ -21,7 +21,7 @@ public final class MemberLostException extends Exception {
         super(withInstructions(finding), cause);
     }
 
-    /** Appends the instructions to a finding. */
+    /** Appends the remedy to the description of a data loss. */
     public static String withInstructions(String finding) {
         return finding + INSTRUCTIONS;
     }

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server.node.datadir;
 
-/** The others have removed this member: it has to end, and its files are of no more use. */
+/** Signals that this member has been removed from the cluster and must stop. */
 public final class MemberRemovedException extends Exception {
     private static final long serialVersionUID = 1L;
 

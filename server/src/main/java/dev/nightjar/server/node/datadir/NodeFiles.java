@@ -6,6 +6,7 @@ package dev.nightjar.server.node.datadir;
 
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.Consensus;
+import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Membership;
@@ -19,7 +20,6 @@ import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.log.SegmentLog;
-import dev.nightjar.server.node.NodeSettings;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -29,116 +29,104 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The directory of a member with its store open. Used by the thread that starts or stops the node. */
+/**
+ * The open files of a member: its data directory, store and Raft log. Verifies at startup that they belong together.
+ * Opened and closed by the thread that starts and stops the node.
+ */
 public final class NodeFiles implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeFiles.class);
 
-    /**
-     * System property by which tests of whole servers get small segments, and with them many images and packed files in
-     * little time. Not a setting: nothing else is tested with a server's load.
-     */
+    /** A system property that lets tests of whole server processes use small segments. Not a supported setting. */
     private static final String SEGMENT_BYTES = "nightjar.test.segment-bytes";
 
     private final DataDirectory directory;
     private final MemberDisk disk;
     private final DiskReserve reserve;
     private final LogLoader log;
-    private final LeaseTable leases;
+    private final LeaseTable leases = new LeaseTable();
     private final MvccStore store;
     private @Nullable PeerLedger ledger;
 
     private NodeFiles(
             DataDirectory directory,
             MemberDisk disk,
-            DiskReserve reserve,
-            LogLoader log,
-            LeaseTable leases,
-            MvccStore store) {
-        this.disk = disk;
+            Function<FileSystem, ConsensusConfig> consensusConfig,
+            Executor syncExecutor)
+            throws IOException {
         this.directory = directory;
-        this.reserve = reserve;
-        this.log = log;
-        this.leases = leases;
-        this.store = store;
-    }
-
-    /** Begins to read the consensus log of a directory, without a change. */
-    public interface LogReader {
-        LogLoader begin(DataDirectory directory, DiskReserve reserve);
+        this.disk = disk;
+        Path logDirectory = directory.logDirectory();
+        this.reserve = new DiskReserve(
+                directory.reserve(),
+                () -> disk.usableBytes(directory.root()),
+                () -> logDirectory == null ? Long.MAX_VALUE : disk.usableBytes(logDirectory));
+        this.log = LogLoader.start(consensusConfig.apply(disk.log(reserve::reclaimSpace)));
+        boolean opened = false;
+        try {
+            this.store = openStore(syncExecutor);
+            opened = true;
+        } finally {
+            if (!opened) {
+                log.close();
+            }
+        }
     }
 
     /**
-     * Opens the directory and its store; meanwhile the log is read, too.
+     * Opens the store while the Raft log is read in the background. Takes ownership of the directory.
      *
-     * @param settings where the files are, and who the member is if the directory is new
-     * @param disk on which they are
-     * @param background runs syncs of the store
-     * @throws UnusableFilesException if directory or store cannot be used; all is closed then
+     * @param consensusConfig creates the Raft configuration for the log's file system
+     * @throws UnusableFilesException if the store is unusable; the directory is then closed
      */
-    public static NodeFiles open(NodeSettings settings, MemberDisk disk, LogReader logReader, Executor background)
+    public static NodeFiles open(
+            DataDirectory directory,
+            MemberDisk disk,
+            Function<FileSystem, ConsensusConfig> consensusConfig,
+            Executor syncExecutor)
             throws UnusableFilesException {
-        DataDirectory directory =
-                DataDirectory.open(settings.dataDirectory(), settings.logDirectory(), settings.identity());
-        LogLoader log = null;
         NodeFiles files = null;
         try {
-            DiskReserve reserve = DiskReserve.of(directory.reserve(), () -> disk.usableBytes(settings.dataDirectory()));
-            Path logDirectory = settings.logDirectory();
-            if (logDirectory != null) {
-                reserve.setLogDisk(() -> disk.usableBytes(logDirectory));
-            }
-            log = logReader.begin(directory, reserve);
-            LeaseTable leases = new LeaseTable();
-            files = new NodeFiles(
-                    directory,
-                    disk,
-                    reserve,
-                    log,
-                    leases,
-                    openStore(directory, disk.store(reserve::makeRoom), leases, background));
+            files = new NodeFiles(directory, disk, consensusConfig, syncExecutor);
             return files;
         } catch (IOException | RuntimeException e) {
             throw new UnusableFilesException(
                     "cannot open the store: " + Corruption.describe(MemberLostException.explain(e)), e);
         } finally {
             if (files == null) {
-                if (log != null) {
-                    log.close();
-                }
                 close(directory);
             }
         }
     }
 
-    private static MvccStore openStore(
-            DataDirectory directory, FileSystem files, LeaseTable leases, Executor background) throws IOException {
-        long beganNanos = System.nanoTime();
-        SegmentLog records = SegmentLog.open(new SegmentLog.Options(
-                files,
+    private MvccStore openStore(Executor syncExecutor) throws IOException {
+        long startNanos = System.nanoTime();
+        SegmentLog segments = SegmentLog.open(new SegmentLog.Options(
+                disk.store(reserve::reclaimSpace),
                 directory.store(),
                 Long.getLong(SEGMENT_BYTES, SegmentLog.SEGMENT_BYTES),
                 ThreadLocalRandom.current().nextLong(),
-                background));
+                syncExecutor));
         long checkedNanos = System.nanoTime();
-        MvccStore store = MvccStore.open(records, background, leases);
+        MvccStore opened = MvccStore.open(segments, syncExecutor, leases);
         LOG.atInfo()
                 .addKeyValue("path", directory.store().toString())
-                .addKeyValue("keys", store.keyCount())
-                .addKeyValue("revision", store.publishedRevision())
-                .addKeyValue("checked", Duration.ofNanos(checkedNanos - beganNanos))
-                .addKeyValue("took", Duration.ofNanos(System.nanoTime() - beganNanos))
+                .addKeyValue("keys", opened.keyCount())
+                .addKeyValue("revision", opened.publishedRevision())
+                .addKeyValue("checked", Duration.ofNanos(checkedNanos - startNanos))
+                .addKeyValue("took", Duration.ofNanos(System.nanoTime() - startNanos))
                 .log("opened backend db");
-        if (store.appliedIndex() > 0 && !Ownership.hasLog(directory.wal())) {
-            store.close();
+        if (opened.appliedIndex() > 0 && !Ownership.hasLog(directory.wal())) {
+            opened.close();
             throw new LostStateException("the log in " + directory.wal()
-                    + " is missing, though the store holds what its entry " + store.appliedIndex() + " wrote");
+                    + " is missing, but the store has applied entry " + opened.appliedIndex());
         }
-        return store;
+        return opened;
     }
 
     public Identity identity() {
@@ -149,7 +137,6 @@ public final class NodeFiles implements AutoCloseable {
         return store;
     }
 
-    /** The store's leases. */
     public LeaseTable leases() {
         return leases;
     }
@@ -159,16 +146,15 @@ public final class NodeFiles implements AutoCloseable {
     }
 
     /**
-     * Begins to take part in the log.
+     * Starts JRaft on the log.
      *
-     * @param registry of the store
-     * @throws UnusableFilesException if the log cannot be used or does not belong to the store; it is as it was then
+     * @throws UnusableFilesException if the log is unusable or does not belong to the store; it is then left unchanged
      */
     public Consensus startLog(MemberRegistry registry, StateMachine stateMachine, Transport transport)
             throws UnusableFilesException {
         try {
             requireLogUpToStore();
-            directory.ownership().record(disk.log(reserve::makeRoom));
+            directory.ownership().record(disk.log(reserve::reclaimSpace));
             ledger = PeerLedger.open(
                     disk.log(_ -> false),
                     directory.root(),
@@ -197,37 +183,37 @@ public final class NodeFiles implements AutoCloseable {
                 && (store.appliedIndex() > RaftFiles.BOOTSTRAP_INDEX || log.end() > RaftFiles.BOOTSTRAP_INDEX);
     }
 
-    /** Available after {@link #startLog}. */
+    /** Returns the peer ledger, which {@link #startLog} opens before it applies any entry. */
     public PeerLedger ledger() {
         return Objects.requireNonNull(ledger);
     }
 
-    /** One that was removed when the others still needed its vote has to help them first. */
+    /** A removed member may still start while the Raft configuration needs its vote. */
     private void requireNotRemoved(Membership membership, MemberRegistry registry) throws UnusableFilesException {
         MemberId self = identity().memberId();
         if (registry.removed().containsKey(self.value()) && !membership.needs(self)) {
             MemberRemovedException removed = new MemberRemovedException();
             throw new UnusableFilesException(
-                    removed.getMessage() + ": its files in " + directory.store() + " are of no more use", removed);
+                    removed.getMessage() + ": its files in " + directory.store() + " can no longer be used", removed);
         }
     }
 
     /**
-     * Refuses a log that ends before the store does: the store would take what is proposed next for applied already. No
-     * crash leaves that as long as the log is synced, as the store takes only entries that are durable.
+     * Rejects a log that ends before the store's applied index, because the store would skip the next entries as
+     * already applied. A crash cannot cause this while the log is synced, since only durable entries are applied.
      */
     private void requireLogUpToStore() throws IOException {
         long applied = store.appliedIndex();
         long end = applied == 0 ? 0 : log.end();
         if (end < applied) {
-            throw new LostStateException("the log in " + directory.wal() + " ends, with its snapshots, at entry " + end
-                    + ", though the store in " + directory.store() + " holds what its entry " + applied + " wrote");
+            throw new LostStateException("the log in " + directory.wal() + " ends at entry " + end
+                    + ", but the store in " + directory.store() + " has applied entry " + applied);
         }
     }
 
     /**
-     * Refuses a log that names nobody of whom the store has heard. Neither of them has to name this member: a new one
-     * gets first what was written before it came, and may be started again after any part of that.
+     * Rejects a log whose configuration shares no member with the registry. Neither needs to include this member: a new
+     * member first receives the entries that precede its addition, and may restart after any of them.
      */
     private void requireSameCluster(Members named, MemberRegistry registry) throws IOException {
         Set<Long> known = new HashSet<>(registry.removed().keySet());
@@ -235,8 +221,8 @@ public final class NodeFiles implements AutoCloseable {
         List<MemberId> all = Stream.concat(named.voters().stream(), named.learners().stream())
                 .toList();
         if (!known.isEmpty() && !all.isEmpty() && all.stream().noneMatch(member -> known.contains(member.value()))) {
-            throw new IOException("the log in " + directory.wal()
-                    + " is, with its snapshots, of another cluster than the store in " + directory.store());
+            throw new IOException("the log in " + directory.wal() + " belongs to a different cluster than the store in "
+                    + directory.store());
         }
     }
 
@@ -253,7 +239,7 @@ public final class NodeFiles implements AutoCloseable {
         try {
             store.close();
         } catch (IOException | RuntimeException e) {
-            // What the store lost here the log still has.
+            // Unsynced changes are replayed from the log at the next startup.
             LOG.atWarn().setCause(e).log("failed to close the store");
         }
         close(directory);
@@ -263,7 +249,7 @@ public final class NodeFiles implements AutoCloseable {
         try {
             directory.close();
         } catch (IOException e) {
-            LOG.atWarn().setCause(e).log("failed to give the data directory free");
+            LOG.atWarn().setCause(e).log("failed to unlock the data directory");
         }
     }
 }

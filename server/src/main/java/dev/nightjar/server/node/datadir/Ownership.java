@@ -22,9 +22,9 @@ import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Verifies that a log, a store and snapshots belong to a data directory, and locks the log. Each has an {@link
- * OwnerFile}, so the log may be stored anywhere. The data directory's own file is written last: once it exists, a
- * missing log or snapshot directory was lost. A missing store is rebuilt from those two. Not thread-safe.
+ * Verifies that a log, a store and snapshots belong to a data directory, and locks the log. Each has an
+ * {@link OwnerFile}, so the log may be stored anywhere. The data directory's own file is written last: once it exists,
+ * a missing log or snapshot directory means data loss. A missing store is rebuilt from those two. Not thread-safe.
  */
 public final class Ownership implements Closeable {
     private static final Set<String> NOT_CONTENT =
@@ -43,7 +43,8 @@ public final class Ownership implements Closeable {
     }
 
     /**
-     * Verifies the owners and locks the log. Directories without an owner file, new or of an earlier version, pass.
+     * Verifies the owners and locks the log. Directories without an owner file (new, or written by an older version)
+     * are accepted.
      *
      * @param root a data directory that the caller has locked
      * @param logDirectory {@code --wal-dir}, or null for the default
@@ -109,7 +110,7 @@ public final class Ownership implements Closeable {
         return new UnusableFilesException(MemberLostException.withInstructions(finding));
     }
 
-    /** Refuses a {@code --wal-dir} that a new member cannot use. */
+    /** Rejects a {@code --wal-dir} that a new member cannot use. */
     static void requireUnused(Path root, @Nullable Path logDirectory) throws IOException, UnusableFilesException {
         if (logDirectory == null) {
             return;
@@ -118,14 +119,15 @@ public final class Ownership implements Closeable {
             throw new UnusableFilesException("--wal-dir must not be the data directory itself");
         }
         if (!content(logDirectory).isEmpty()) {
-            String finding = "the directory " + logDirectory + " cannot take the log of a new member: it is not empty";
+            String finding =
+                    "the directory " + logDirectory + " cannot be used for the log of a new member: it is not empty";
             throw hasLog(logDirectory)
                     ? lost(finding + ". It holds a log, but " + root + " is not that log's data directory")
                     : new UnusableFilesException(finding);
         }
     }
 
-    /** Whether a directory holds a log, complete or not. */
+    /** Returns whether a directory holds a log, complete or not. */
     static boolean hasLog(Path wal) throws IOException {
         return SegmentedLog.existsAmong(content(wal));
     }
@@ -144,16 +146,15 @@ public final class Ownership implements Closeable {
         owner.withLocation(wal).write(disk, root);
         Path link = root.resolve(DataDirectory.WAL);
         if (Files.isSymbolicLink(link) && !(Files.exists(link) && Files.isSameFile(link, wal))) {
-            Files.delete(link); // it leads to where the log was before it was moved or copied
+            Files.delete(link); // it points to where the log was before it was moved or copied
         }
     }
 
-    /** The directory of the log. */
     Path wal() {
         return wal;
     }
 
-    /** See {@link OwnerFile}; never 0. */
+    /** Returns the {@linkplain OwnerFile incarnation} of the data directory; never 0. */
     long incarnation() {
         return owner.incarnation();
     }
@@ -165,12 +166,12 @@ public final class Ownership implements Closeable {
     }
 
     /**
-     * The file {@code owner} in a data directory and in its log, store and snapshot directories.
+     * The {@code owner} file in a data directory and in its log, store and snapshot directories.
      *
-     * @param incarnation random number chosen for a new data directory. Member and cluster IDs derive from flags, so
+     * @param incarnation a random number chosen for a new data directory. Member and cluster IDs derive from flags, so
      *     they do not distinguish a member from its wiped successor
-     * @param location in the data directory, where the log was last; in the log directory, where the data directory was
-     *     last; otherwise empty. Not part of the identity
+     * @param location in the data directory, the last path of the log; in the log directory, the last path of the data
+     *     directory; otherwise empty. Not part of the identity
      */
     public record OwnerFile(Identity identity, long incarnation, String location) {
         public static final String NAME = "owner";
@@ -194,7 +195,7 @@ public final class Ownership implements Closeable {
                     StandardCharsets.UTF_8.decode(bytes).toString());
         }
 
-        /** Writes the file durably, unless it has this content already. */
+        /** Writes the file durably, unless it already has this content. */
         void write(FileSystem disk, Path directory) throws IOException {
             OwnerFile existing = read(directory);
             if (existing != null && isSameOwner(existing) && location.equals(existing.location)) {

@@ -13,12 +13,12 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a member tells a peer when they connect. Later versions may append fields.
+ * The handshake message that members exchange when they connect. Later versions may append fields.
  *
- * @param joined whether the sender has ever known a leader
- * @param hasLeader whether it knows one now
- * @param runs by member ID: the sender's current run, and the last one it knows of each other member
- * @param terms of the most recent terms that it applied
+ * @param joined whether the sender has ever had a leader
+ * @param hasLeader whether it has one now
+ * @param runs by member ID, the sender's current run and the last recorded run of each other member
+ * @param terms the starts of the most recent terms that the sender has applied
  */
 public record PeerHello(boolean joined, boolean hasLeader, Map<Long, Run> runs, List<TermStart> terms) {
     private static final int FIXED_BYTES = 2 + 2 * Integer.BYTES;
@@ -28,20 +28,20 @@ public record PeerHello(boolean joined, boolean hasLeader, Map<Long, Run> runs, 
     /**
      * One start of a member.
      *
-     * @param incarnation of its data directory, see {@link OwnerFile}
+     * @param incarnation identifies the data directory, see {@link Ownership}
      * @param number counts the starts on that directory from 1; 0 if the start could not be recorded
-     * @param id random, so that starts on two copies of a directory differ
+     * @param id a random number, so that starts on two copies of a directory differ
      */
     public record Run(long incarnation, long number, long id) {
-        /** Stands for a member that is known only from the registry to have served. */
+        /** The placeholder for a member that has served according to the registry but has no recorded run. */
         public static final Run UNKNOWN = new Run(0, 0, 0);
     }
 
     /**
-     * The first committed command of a term. After a lost vote a term can have two leaders, whose entries Raft cannot
-     * tell apart.
+     * The first committed command of a term. If a member has lost its vote, a term can have two leaders whose entries
+     * Raft cannot distinguish.
      *
-     * @param checksum of the command, which includes a random number of its proposer
+     * @param checksum the command's CRC32C; the command includes a random number of its proposer
      */
     public record TermStart(long term, long index, int checksum) {}
 

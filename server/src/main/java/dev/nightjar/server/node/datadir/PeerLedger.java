@@ -23,8 +23,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file {@code peers}: this member's recent runs, the last known run of each peer, and how recent terms began.
- * {@code IdentityCheck} compares these with a peer's. Thread-safe. Only {@link #open} and {@link #close} block.
+ * The {@code peers} file: this member's recent runs, the last recorded run of each peer, and the starts of recent
+ * terms. {@link IdentityCheck} compares these with a peer's. Thread-safe; only {@link #open} and {@link #close} block.
  *
  * <p>A failed write is logged and does not stop the member, which must be able to start and connect with a full disk.
  */
@@ -70,7 +70,8 @@ public final class PeerLedger implements AutoCloseable {
     /**
      * Reads the ledger and records a new run.
      *
-     * @param hasEntries whether the log has entries; without a ledger, an earlier version has then joined the cluster
+     * @param hasEntries whether the log has entries; if there is no ledger, the member then joined under an older
+     *     version
      */
     public static PeerLedger open(FileSystem files, Path directory, long incarnation, boolean hasEntries)
             throws IOException {
@@ -96,7 +97,6 @@ public final class PeerLedger implements AutoCloseable {
         }
     }
 
-    /** Forgets the current run. */
     public synchronized void discardRun() {
         if (!runIds.isEmpty()) {
             runNumber--;
@@ -108,18 +108,21 @@ public final class PeerLedger implements AutoCloseable {
         return runIds.isEmpty() ? new Run(incarnation, 0, 0) : new Run(incarnation, runNumber, runIds.getLast());
     }
 
-    /** Whether a run of this incarnation preceded the current one or is the current one; true if too old to tell. */
+    /**
+     * Returns whether a run of this incarnation is the current one or an ancestor of it; true if it is too old to
+     * check.
+     */
     public synchronized boolean includes(Run run) {
         long age = runNumber - run.number();
         return age >= runIds.size() || (age >= 0 && runIds.get(runIds.size() - 1 - (int) age) == run.id());
     }
 
-    /** Whether the data directory was created by a snapshot restore. */
+    /** Returns whether the data directory was created by a snapshot restore. */
     public synchronized boolean isRestored() {
         return restored;
     }
 
-    /** A copy of what is known of peers and terms. */
+    /** Returns a copy of the recorded peers and terms. */
     public synchronized PeerHello view(boolean hasLeader) {
         return new PeerHello(joined, hasLeader, new HashMap<>(peers), List.copyOf(terms));
     }
@@ -137,7 +140,7 @@ public final class PeerLedger implements AutoCloseable {
         peers.keySet().removeIf(removedMembers::contains);
     }
 
-    /** Records in memory that this member has known a leader. Returns false if that is not new. */
+    /** Records in memory that this member has had a leader. Returns false if that was already recorded. */
     public synchronized boolean join() {
         boolean first = !joined;
         joined = true;

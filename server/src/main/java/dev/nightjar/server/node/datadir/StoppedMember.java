@@ -7,7 +7,6 @@ package dev.nightjar.server.node.datadir;
 import dev.nightjar.server.node.datadir.Ownership.OwnerFile;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,8 +16,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The directory of a member that does not run, to be looked at: locked, so that no server starts meanwhile, and not
- * changed. One thread.
+ * Read-only access to the data directory of a stopped member, for offline tools. The directory is locked so that no
+ * server can start on it meanwhile. Not thread-safe.
  */
 public final class StoppedMember implements AutoCloseable {
 
@@ -35,10 +34,10 @@ public final class StoppedMember implements AutoCloseable {
     }
 
     /**
-     * Locks a directory. A copy of one may be without its lock file; nothing is locked then.
+     * Opens and locks a data directory. A copy that lacks the lock file is not locked.
      *
-     * @param logDirectory {@code --wal-dir}, or null to look for the log
-     * @throws UnusableFilesException if it is not a member's, a server has it, or the log is another member's
+     * @param logDirectory {@code --wal-dir}, or null to locate the log automatically
+     * @throws UnusableFilesException if the directory is uninitialized or in use, or the log belongs to another member
      */
     public static StoppedMember open(Path root, @Nullable Path logDirectory) throws UnusableFilesException {
         try {
@@ -77,47 +76,40 @@ public final class StoppedMember implements AutoCloseable {
         }
     }
 
-    /** Shared, which the lock of a server excludes: so several may look, and need no right to write. */
+    /** Takes a shared lock, which excludes a server, admits other readers and needs no write permission. */
     private static @Nullable FileChannel lock(Path root) throws IOException, UnusableFilesException {
         Path path = root.resolve(DataDirectory.LOCK);
         if (!Files.exists(path)) {
             return null;
         }
+        String inUse = "the data directory " + root + " is used by another process: stop the server first";
         FileChannel file = FileChannel.open(path, StandardOpenOption.READ);
-        FileLock lock = null;
+        boolean locked = false;
         try {
-            lock = file.tryLock(0, Long.MAX_VALUE, true);
-        } catch (OverlappingFileLockException e) {
-            // A server in this process has it.
-            throw inUse(root);
+            locked = file.tryLock(0, Long.MAX_VALUE, true) != null;
+            if (!locked) {
+                throw new UnusableFilesException(inUse);
+            }
+            return file;
+        } catch (OverlappingFileLockException e) { // locked by a server in this process
+            throw new UnusableFilesException(inUse, e);
         } finally {
-            if (lock == null) {
+            if (!locked) {
                 file.close();
             }
         }
-        if (lock == null) {
-            throw inUse(root);
-        }
-        return file;
     }
 
-    private static UnusableFilesException inUse(Path root) {
-        return new UnusableFilesException(
-                "the data directory " + root + " is used by another process: stop the server first");
-    }
-
-    /** Who the member is whose files these are. */
     public Identity identity() {
         return identity;
     }
 
-    /** The store's directory. */
     public Path store() {
         return root.resolve(DataDirectory.STORE);
     }
 
     /**
-     * The directory of the consensus log: the given one, else the default if it holds a log, else the last one used.
+     * Returns the directory of the Raft log: the given one, else the default if it holds a log, else the last one used.
      */
     public Path wal() throws IOException {
         if (logDirectory != null) {
@@ -134,17 +126,16 @@ public final class StoppedMember implements AutoCloseable {
         return external ? previous : wal;
     }
 
-    /** Whether a log is inside its data directory. If that directory is not this one, this is a copy without a log. */
+    /** Returns whether a log is inside its own data directory. This directory is then a copy that lacks a log. */
     private static boolean isDefault(Path wal, OwnerFile logOwner) {
         return wal.equals(Path.of(logOwner.location(), DataDirectory.WAL));
     }
 
-    /** The directory of the snapshots. */
     public Path snapshots() {
         return root.resolve(DataDirectory.SNAP);
     }
 
-    /** Bytes of the consensus log's files. */
+    /** Returns the total size of the Raft log's files. */
     public long walBytes() throws IOException {
         Path wal = wal();
         if (!Files.isDirectory(wal)) {
@@ -160,7 +151,7 @@ public final class StoppedMember implements AutoCloseable {
         return bytes;
     }
 
-    /** Gives the directory free. */
+    /** Unlocks the directory. */
     @Override
     public void close() throws IOException {
         if (lockFile != null) {

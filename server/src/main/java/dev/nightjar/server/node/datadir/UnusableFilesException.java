@@ -4,7 +4,10 @@
  */
 package dev.nightjar.server.node.datadir;
 
-/** The files of a member cannot be used; the message says why, in words for an operator. */
+import java.io.IOException;
+import java.nio.file.Path;
+
+/** Thrown if a member's files cannot be used. The message is meant for the operator. */
 public final class UnusableFilesException extends Exception {
     private static final long serialVersionUID = 1L;
 
@@ -14,5 +17,9 @@ public final class UnusableFilesException extends Exception {
 
     UnusableFilesException(String message, Throwable cause) {
         super(message, cause);
+    }
+
+    static UnusableFilesException of(Path dataDirectory, IOException cause) {
+        return new UnusableFilesException("cannot use the data directory " + dataDirectory + ": " + cause, cause);
     }
 }

@@ -2,6 +2,12 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** TODO describe dev.nightjar.server.node.datadir */
+/**
+ * A member's files: the layout and locking of the data directory, its initialization and restore, the reserve for a
+ * full disk, and the checks that keep a member with lost or foreign data out of the cluster.
+ *
+ * <p>Start at {@link dev.nightjar.server.node.datadir.DataDirectory} for the layout and
+ * {@link dev.nightjar.server.node.datadir.NodeFiles} for startup. Depends on no other package of {@code server.node}.
+ */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.node.datadir;

@@ -4,44 +4,39 @@
  */
 package dev.nightjar.server.node.maintenance;
 
-/** Is told how long the store's own work takes; on the thread that does it. */
+/** Receives the durations of storage operations for metrics. Each method is called on the thread that did the work. */
 public interface MaintenanceObserver {
-    /** Nobody. */
     MaintenanceObserver NONE = new MaintenanceObserver() {};
 
-    /** All that is replicated was hashed. */
+    /** The whole replicated state was hashed ({@code Hash}). */
     default void hashed(long nanos) {}
 
-    /** The keys were hashed up to a revision. */
+    /** The keys were hashed up to a revision ({@code HashKV}). */
     default void hashedRevision(long nanos) {}
 
-    /** What log entries asked for was written to the store, in one frame. */
+    /** Applied entries were committed to the store as one frame. */
     default void committed(long nanos) {}
 
-    /** A piece of a compaction was done: of forgetting what is superseded. */
     default void compactionStep(long nanos) {}
 
-    /** A compaction is done; its disk space comes back later. */
+    /** A compaction has finished in the index; segment merges reclaim its disk space later. */
     default void compacted(long nanos) {}
 
-    /** A piece of giving back disk space was done. */
     default void packingStep(long nanos) {}
 
-    /** A snapshot of this member's log was saved. */
     default void snapshotSaved(long nanos) {}
 
-    /** A snapshot of another member begins to take the place of the store. */
+    /** A snapshot from the leader is about to replace the store. */
     default void installing() {}
 
-    /** It has done so, or failed. */
+    /** The installation has succeeded or failed. */
     default void installed(long nanos) {}
 
-    /** A snapshot was sent to a client. */
+    /** A backup was sent to a client. */
     default void snapshotSent(long nanos) {}
 
-    /** A defragmentation begins. */
     default void defragmenting() {}
 
-    /** A defragmentation has ended, however it did. */
+    /** A defragmentation has succeeded or failed. */
     default void defragmented(long nanos) {}
 }

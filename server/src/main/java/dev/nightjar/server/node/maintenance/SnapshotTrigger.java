@@ -5,58 +5,57 @@
 package dev.nightjar.server.node.maintenance;
 
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Asks for a snapshot whenever enough entries, or enough bytes of them, were applied since the last one, also if that
- * is of an earlier run, so that the log stays short and a start has little of it to read. Owned by the apply thread;
- * only one snapshot is under way at a time.
+ * Starts a Raft snapshot when enough entries or bytes have been applied since the last one, so that the log stays short
+ * and a restart has little to read. Only one snapshot runs at a time. Confined to the apply thread.
  */
 public final class SnapshotTrigger {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotTrigger.class);
 
-    /** Bytes of entries between snapshots: a start reads so much in a tenth of a second. */
-    static final long BYTES = 64L << 20;
+    static final long INTERVAL_BYTES = 64L << 20;
 
-    /** Bytes of entries after which nobody is waited for: a start reads so much in two seconds. */
-    static final long MOST_BYTES = 1L << 30;
+    /** Beyond this, a snapshot is taken even if a follower still needs the log. */
+    static final long MAX_INTERVAL_BYTES = 1L << 30;
 
-    private final long entries;
-    private final BooleanSupplier logNeeded;
+    private final long intervalEntries;
+    private final BooleanSupplier isLogNeeded;
     private final Supplier<CompletableFuture<Long>> snapshot;
-    private final AtomicBoolean running = new AtomicBoolean();
+    private volatile boolean running;
     private long lastIndex;
-    private long bytesSince;
+    private long bytesSinceSnapshot;
 
     /**
-     * @param entries entries between snapshots
-     * @param snapshotIndex where the newest snapshot ends, 0 if there is none
-     * @param logNeeded whether another member still needs entries that a snapshot would remove
+     * @param snapshotIndex the index of the latest snapshot, or 0 if there is none
+     * @param isLogNeeded whether a follower still needs entries that a snapshot would truncate
      */
     public SnapshotTrigger(
-            long entries, long snapshotIndex, BooleanSupplier logNeeded, Supplier<CompletableFuture<Long>> snapshot) {
-        this.entries = entries;
-        this.logNeeded = logNeeded;
+            long intervalEntries,
+            long snapshotIndex,
+            BooleanSupplier isLogNeeded,
+            Supplier<CompletableFuture<Long>> snapshot) {
+        this.intervalEntries = intervalEntries;
         this.lastIndex = snapshotIndex;
+        this.isLogNeeded = isLogNeeded;
         this.snapshot = snapshot;
     }
 
-    @SuppressWarnings("FutureReturnValueIgnored") // the callback is the whole reaction
-    public void applied(long index, long bytes) {
-        bytesSince += bytes;
-        boolean due = index - lastIndex >= entries || bytesSince >= BYTES;
-        if (!due || running.get() || (bytesSince < MOST_BYTES && logNeeded.getAsBoolean())) {
+    /** Records that entries up to the index, of the given total size since the last call, have been applied. */
+    public void onApplied(long index, long bytes) {
+        bytesSinceSnapshot += bytes;
+        boolean due = index - lastIndex >= intervalEntries || bytesSinceSnapshot >= INTERVAL_BYTES;
+        if (!due || running || (bytesSinceSnapshot < MAX_INTERVAL_BYTES && isLogNeeded.getAsBoolean())) {
             return;
         }
-        running.set(true);
+        running = true;
         lastIndex = index;
-        bytesSince = 0;
-        snapshot.get().whenComplete((snapshotIndex, failure) -> {
-            running.set(false);
+        bytesSinceSnapshot = 0;
+        var _ = snapshot.get().whenComplete((snapshotIndex, failure) -> {
+            running = false;
             if (failure != null) {
                 LOG.atWarn().addKeyValue("error", failure.toString()).log("failed to save snapshot");
             } else {

@@ -12,6 +12,9 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
@@ -70,6 +73,11 @@ public final class StoreMaintenance {
     /** Includes waiters whose compaction is not committed yet. */
     private final AtomicInteger reservedWaiters = new AtomicInteger();
 
+    private final Queue<CompletableFuture<Void>> sealRequests = new ConcurrentLinkedQueue<>();
+
+    /** Confined to the apply thread. */
+    private long scheduledRevision;
+
     private final List<PhysicalCompaction> compactionWaiters = new ArrayList<>();
     private final List<Consumer<@Nullable Exception>> mergeWaiters = new ArrayList<>();
 
@@ -114,6 +122,7 @@ public final class StoreMaintenance {
         this.nextIndexSnapshotNanos = nanoTime.getAsLong();
         this.busySinceNanos = nextIndexSnapshotNanos;
         this.reportedRevision = finishedRevision();
+        this.scheduledRevision = store.compactedRevision();
     }
 
     /** Schedules the periodic work and resumes a compaction that a restart interrupted. */
@@ -124,8 +133,31 @@ public final class StoreMaintenance {
         scheduleCompaction();
     }
 
+    /** Seals the active segment and schedules a compaction, if either was requested. Apply thread only. */
+    public void onApplied() {
+        CompletableFuture<Void> request = sealRequests.poll();
+        if (request != null) {
+            store.cut();
+        }
+        while (request != null) {
+            request.complete(null);
+            request = sealRequests.poll();
+        }
+        if (store.compactedRevision() != scheduledRevision) {
+            scheduledRevision = store.compactedRevision();
+            scheduleCompaction();
+        }
+    }
+
+    /** Completes on the apply thread once the active segment is sealed. The caller must propose an entry. */
+    CompletableFuture<Void> sealAfterNextEntry() {
+        CompletableFuture<Void> sealed = new CompletableFuture<>();
+        sealRequests.add(sealed);
+        return sealed;
+    }
+
     /** Starts to remove history up to the store's compacted revision, unless that is already in progress. */
-    public void scheduleCompaction() {
+    void scheduleCompaction() {
         executor.execute(() -> {
             if (compactionState == CompactionState.IDLE) {
                 compactionStartNanos = nanoTime.getAsLong();

@@ -4,93 +4,180 @@
  */
 package dev.nightjar.server.node.maintenance;
 
+import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.server.node.datadir.DiskReserve;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.Registries;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.server.node.datadir.NodeFiles;
 import dev.nightjar.server.node.proposal.PendingWrite;
+import dev.nightjar.server.node.proposal.Proposer;
+import dev.nightjar.server.node.proposal.ReadBarrier;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Rejects writes for which the store or the cluster's disks have no capacity. A full disk rejects nothing while a
- * majority of the voters has free space: this member then falls behind and the others go on. Thread-safe.
+ * Rejects writes that exceed the backend quota or the cluster's disks, and raises the {@code NOSPACE} alarm for these
+ * and for the heap. A full disk rejects nothing while a majority of the voters has free space; this member then falls
+ * behind and the others continue. Thread-safe, except for the periodic checks, which are confined to the ticker.
  */
-public final class StoreQuota {
-    private final long quotaBytes;
-    private final LongSupplier sizeBytes;
-    private final DiskReserve reserve;
-    private final Supplier<CompletableFuture<Boolean>> outOfSpace;
-    private final SpaceAlarm alarm;
+public final class StoreQuota implements Proposer.SpaceGuard {
+    private static final Logger LOG = LoggerFactory.getLogger(StoreQuota.class);
 
-    /** Ticker only. */
+    /** The heap that a member needs regardless of its state. */
+    private static final long BASE_HEAP_BYTES = 32 << 20;
+
+    private final NodeFiles files;
+    private final Registries registries;
+    private final ReadBarrier readBarrier;
+    private final Consumer<PendingWrite> proposer;
+    private final Supplier<CompletableFuture<Boolean>> isClusterOutOfSpace;
+    private final long quotaBytes;
+    private final long heapQuotaBytes;
+    private long lastHeapBytes;
     private long lastAdditions;
 
-    /** @param outOfSpace see {@code Watchdog.isClusterOutOfSpace} */
+    /** The latest attempt to raise the alarm, shared by all callers while it is in flight. Guarded by this. */
+    private CompletableFuture<ApiError> alarmProposal = CompletableFuture.completedFuture(ApiError.NO_SPACE);
+
+    /** @param isClusterOutOfSpace completes with whether the voters that have free space are fewer than a majority */
     public StoreQuota(
-            long quotaBytes,
-            LongSupplier sizeBytes,
-            DiskReserve reserve,
-            Supplier<CompletableFuture<Boolean>> outOfSpace,
-            SpaceAlarm alarm) {
+            NodeFiles files,
+            Registries registries,
+            ReadBarrier readBarrier,
+            Consumer<PendingWrite> proposer,
+            Supplier<CompletableFuture<Boolean>> isClusterOutOfSpace,
+            long quotaBytes) {
+        this.files = files;
+        this.registries = registries;
+        this.readBarrier = readBarrier;
+        this.proposer = proposer;
+        this.isClusterOutOfSpace = isClusterOutOfSpace;
         this.quotaBytes = quotaBytes;
-        this.sizeBytes = sizeBytes;
-        this.reserve = reserve;
-        this.outOfSpace = outOfSpace;
-        this.alarm = alarm;
+        long maxHeapBytes = Runtime.getRuntime().maxMemory();
+        this.heapQuotaBytes = Math.max(maxHeapBytes - BASE_HEAP_BYTES, maxHeapBytes / 2) / 2;
+        this.lastHeapBytes = heapBytes();
     }
 
-    /** See {@code Node.rejectsForSpace}. */
-    public boolean rejects(long costBytes, Executor loop, Consumer<ApiError> rejected) {
+    /**
+     * Rejects a write of the given size if the store or the disks are full. Must be called on the event loop.
+     *
+     * @param onRejected receives the error there, which is {@link ApiError#NO_SPACE} only once the alarm is committed
+     * @return whether the write is rejected
+     */
+    public boolean rejectIfNoSpace(long costBytes, Executor eventLoop, Consumer<ApiError> onRejected) {
         if (costBytes == 0) {
             return false;
         }
-        if (sizeBytes.getAsLong() + costBytes >= quotaBytes) {
-            alarm.ensureRaised("exceeded backend quota", loop, rejected);
+        if (files.store().sizeBytes() + costBytes >= quotaBytes) {
+            ensureAlarm("exceeded backend quota", eventLoop, onRejected);
             return true;
         }
-        if (reserve.isTouched() && mayBeOutOfSpace()) {
-            rejectForFullDisk(loop, rejected);
+        if (files.reserve().isInUse() && isClusterPossiblyOutOfSpace()) {
+            onRejected(eventLoop, onRejected);
             return true;
         }
         return false;
     }
 
-    private boolean mayBeOutOfSpace() {
-        return outOfSpace.get().getNow(true);
+    @Override
+    public long maxBytesInFlight() {
+        return files.reserve().maxBytesInFlight();
     }
 
-    /** Whether a write that is already queued must be rejected, with {@link #rejectForFullDisk}. */
-    public boolean rejectsQueued(PendingWrite write) {
-        return reserve.refuses(write) && mayBeOutOfSpace();
+    @Override
+    public boolean shouldReject(PendingWrite write) {
+        return files.reserve().shouldReject(write.type(), write.submittedNanos()) && isClusterPossiblyOutOfSpace();
     }
 
-    /** Calls back on the loop with the error for a write that the full disk has kept out of the log. */
-    public void rejectForFullDisk(Executor loop, Consumer<ApiError> rejected) {
-        var _ = outOfSpace
-                .get()
-                .thenAcceptAsync(
-                        out -> {
-                            if (out) {
-                                alarm.ensureRaised("the disk is full", loop, rejected);
-                            } else {
-                                rejected.accept(ApiError.TOO_MANY_REQUESTS); // a retry is accepted
-                            }
-                        },
-                        loop);
+    private boolean isClusterPossiblyOutOfSpace() {
+        return isClusterOutOfSpace.get().getNow(true);
+    }
+
+    @Override
+    public void onRejected(Executor eventLoop, Consumer<ApiError> callback) {
+        Consumer<Boolean> respond = outOfSpace -> {
+            if (outOfSpace) {
+                ensureAlarm("the disk is full", eventLoop, callback);
+            } else {
+                callback.accept(ApiError.TOO_MANY_REQUESTS); // a retry will be accepted
+            }
+        };
+        var _ = isClusterOutOfSpace.get().thenAcceptAsync(respond, eventLoop);
     }
 
     /**
-     * Raises the alarm if other members keep adding data although the cluster is out of space; their writes would use
-     * up this member's reserve. On the ticker.
+     * Raises the alarm if other members keep adding data although the cluster is out of space, because their writes
+     * would use up this member's reserve. If the proposal fails, the next addition triggers another.
      *
      * @param additions a count of the applied commands that added data
      */
     public void checkAdditions(long additions, Executor ticker) {
-        if (additions != lastAdditions && outOfSpace.get().getNow(false)) {
-            alarm.ensureRaised("the disk is full", ticker, _ -> {}); // after a failure the next addition tries again
+        if (registries.members().all().size() <= 1) {
+            return;
+        }
+        if (additions != lastAdditions && isClusterOutOfSpace.get().getNow(false)) {
+            ensureAlarm("the disk is full", ticker, _ -> {});
         }
         lastAdditions = additions;
+    }
+
+    /**
+     * Raises the alarm if the replicated state on the heap (leases, leased keys and long keys) grows beyond about half
+     * of it. Each member checks its own heap, so the smallest sets the limit. Only growth triggers the alarm: a deleted
+     * long key is freed by a compaction at a later revision, which requires another write.
+     */
+    public void checkHeap(Executor ticker) {
+        long bytes = heapBytes();
+        if (bytes > heapQuotaBytes && bytes > lastHeapBytes) {
+            ensureAlarm("leases and long keys take half of the heap", ticker, _ -> {});
+        }
+        lastHeapBytes = bytes;
+    }
+
+    private long heapBytes() {
+        return files.store().heapBytes() + registries.lessor().heapBytes();
+    }
+
+    /** Calls back with {@link ApiError#NO_SPACE} once the alarm is committed, or with the error that prevented it. */
+    private void ensureAlarm(String reason, Executor eventLoop, Consumer<ApiError> callback) {
+        // Without the barrier this member could still see an alarm whose disarming has been acknowledged.
+        readBarrier.await(eventLoop, error -> {
+            if (error != null) {
+                callback.accept(error);
+            } else if (registries.alarms().isRaised(AlarmType.NOSPACE)) {
+                callback.accept(ApiError.NO_SPACE);
+            } else {
+                var _ = proposeAlarm(reason, eventLoop).thenAcceptAsync(callback, eventLoop);
+            }
+        });
+    }
+
+    private CompletableFuture<ApiError> proposeAlarm(String reason, Executor eventLoop) {
+        CompletableFuture<ApiError> attempt = new CompletableFuture<>();
+        synchronized (this) {
+            if (!alarmProposal.isDone()) {
+                return alarmProposal;
+            }
+            alarmProposal = attempt;
+        }
+        LOG.atWarn()
+                .addKeyValue("current-db-size-bytes", files.store().sizeBytes())
+                .addKeyValue("quota-size-bytes", quotaBytes)
+                .log(reason + "; raising alarm");
+        AlarmRequest request = AlarmRequest.newBuilder()
+                .setAction(AlarmRequest.AlarmAction.ACTIVATE)
+                .setMemberID(files.identity().memberId().value())
+                .setAlarm(AlarmType.NOSPACE)
+                .build();
+        Consumer<Result> callback =
+                result -> attempt.complete(result instanceof Result.Failed failed ? failed.error() : ApiError.NO_SPACE);
+        proposer.accept(PendingWrite.of(CommandType.ALARM, request.toByteArray(), eventLoop, callback));
+        return attempt;
     }
 }

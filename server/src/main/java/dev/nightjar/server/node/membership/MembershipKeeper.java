@@ -4,17 +4,27 @@
  */
 package dev.nightjar.server.node.membership;
 
+import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.etcdserverpb.MemberListResponse;
 import dev.nightjar.consensus.Consensus;
+import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Membership;
 import dev.nightjar.consensus.Membership.Members;
 import dev.nightjar.consensus.Membership.MembershipException;
 import dev.nightjar.consensus.Membership.MembershipFailure;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
+import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.cluster.MemberRegistry;
+import dev.nightjar.server.node.proposal.PendingWrite;
+import dev.nightjar.server.node.proposal.Proposer;
+import dev.nightjar.server.peer.PeerNetwork;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -32,33 +42,31 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import java.util.function.Function;
-import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Changes the Raft configuration while this member leads, one change at a time on its own thread. Thread-safe.
+ * Changes the Raft configuration while this member is the leader, one change at a time on a worker thread. Thread-safe.
  *
  * <p>A removal or promotion changes the Raft configuration first and the registry second, so the registry shows only
- * what has happened. An added member is in the registry first, because it cannot start otherwise; it enters the
- * configuration as a learner once it is reachable, and gets its vote once it has caught up.
+ * completed changes. An added member enters the registry first, because it cannot start otherwise; it joins the
+ * configuration as a learner once it is reachable, and becomes a voter once it has caught up.
  *
- * <p>No progress is stored. The leader compares both lists and repairs any difference, such as one that its predecessor
- * left: it takes back a member whose removal was not recorded, and records a promotion that was not.
+ * <p>No progress is stored. The leader compares both lists and repairs any difference that it or a predecessor left: it
+ * adds back a member whose removal was not recorded, and records a promotion that was not.
  */
-final class MembershipKeeper {
+public final class MembershipKeeper {
     private static final Logger LOG = LoggerFactory.getLogger(MembershipKeeper.class);
 
-    /** The part of the log that a learner must have to be promoted, as in etcd. */
+    /** The fraction of the log that a learner needs to be promoted, as in etcd. */
     private static final double IN_SYNC = 0.9;
 
     private static final int MAX_QUEUED_CHANGES = 64;
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-    /** The change was not made and may be sent again, to the member that leads then. */
+    /** The change was not made and may be sent again to the current leader. */
     static final Result RETRY = new Result.Failed(ApiError.NOT_LEADER);
 
     /** The change may have been made; it may be sent again as {@link VoterChange#repeated}. */
@@ -68,40 +76,44 @@ final class MembershipKeeper {
     private final Consensus consensus;
     private final Membership membership;
     private final MemberRegistry registry;
-    private final Predicate<MemberId> connected;
-    private final Function<MemberChange, CompletableFuture<Result>> log;
+
+    private final PeerNetwork network;
+    private final Proposer proposer;
+
     private final Duration electionTimeout;
     private final Executor worker;
     private final AtomicBoolean repairing = new AtomicBoolean();
     private volatile long nextRepairNanos = System.nanoTime();
 
-    /** Worker only; keeps a step that fails repeatedly from being logged each time. */
+    /** Prevents repeated logging of the same failure. Confined to the worker. */
     private @Nullable Step lastFailed;
 
-    /** Worker only. A voter with a full or stalled disk responds, but does not take over; the others are tried next. */
+    /**
+     * Voters that failed to take over leadership, for example because their disk is full or stalled; others are tried
+     * first. Confined to the worker.
+     */
     private final Set<MemberId> failedSuccessors = new HashSet<>();
 
-    /** @param log replicates a change of the registry */
-    MembershipKeeper(
+    public MembershipKeeper(
             MemberId self,
             Consensus consensus,
             MemberRegistry registry,
-            Predicate<MemberId> connected,
-            Function<MemberChange, CompletableFuture<Result>> log,
-            ThreadFactory threads,
+            PeerNetwork network,
+            Proposer proposer,
+            ThreadFactory threadFactory,
             Duration electionTimeout) {
-        this.worker = new ThreadPoolExecutor(
-                0, 1, 0, TimeUnit.SECONDS, new ArrayBlockingQueue<>(MAX_QUEUED_CHANGES), threads);
         this.self = self;
         this.consensus = consensus;
         this.membership = consensus.membership();
         this.registry = registry;
-        this.connected = connected;
-        this.log = log;
+        this.network = network;
+        this.proposer = proposer;
         this.electionTimeout = electionTimeout;
+        this.worker = new ThreadPoolExecutor(
+                0, 1, 0, TimeUnit.SECONDS, new ArrayBlockingQueue<>(MAX_QUEUED_CHANGES), threadFactory);
     }
 
-    /** With the name that etcd logs. */
+    /** The kinds of configuration change, with the names that etcd logs. */
     private enum Kind {
         ADD_LEARNER("ConfChangeAddLearnerNode"),
         PROMOTE("ConfChangeAddNode"),
@@ -137,7 +149,7 @@ final class MembershipKeeper {
                 return RETRY;
             }
             var _ = consensus.readBarrier(electionTimeout).join();
-            // A new voter that has caught up counts before the change is checked.
+            // Repair first, so that a new voter that has caught up counts in the quorum check.
             steps().stream()
                     .filter(step -> !step.member().equals(change.member()))
                     .forEach(this::repair);
@@ -175,7 +187,7 @@ final class MembershipKeeper {
                 : record(MemberChange.Kind.REMOVE, member, term);
     }
 
-    /** JRaft cannot abandon a change: without a majority of the remaining voters, nothing is committed any more. */
+    /** JRaft cannot abort a configuration change: without a quorum of the remaining voters, the log would stall. */
     private @Nullable ApiError checkMajorityWithout(MemberId member) {
         List<MemberId> remaining = membership.members().voters().stream()
                 .filter(voter -> !voter.equals(member))
@@ -208,13 +220,13 @@ final class MembershipKeeper {
         return record(MemberChange.Kind.PROMOTE, member, term);
     }
 
-    /** A learner that has just started may have entries whose acknowledgement is still in flight. */
+    /** Waits briefly, because the acknowledgements of a learner that has just started may still be in flight. */
     private boolean awaitInSync(Member learner) {
         MemberId member = new MemberId(learner.getID());
-        if (learner.getName().isEmpty() || !await(() -> connected.test(member))) {
+        if (learner.getName().isEmpty() || !await(() -> isConnected(member))) {
             return false;
         }
-        membership.addLearner(member).join(); // it is in neither list if a leader died while promoting it
+        membership.addLearner(member).join(); // it is neither voter nor learner if a leader died while promoting it
         return await(() -> isAlive(member) && isInSync(member));
     }
 
@@ -222,30 +234,42 @@ final class MembershipKeeper {
         return change.repeated() ? new Result.MembersChanged(registry.all()) : new Result.Failed(error);
     }
 
-    /** If the term has changed, another leader may have reverted the configuration before it saw the record. */
+    /**
+     * Records a change in the registry. If the term has changed meanwhile, a new leader may have reverted the
+     * configuration before it applied the record.
+     */
     private Result record(MemberChange.Kind kind, MemberId member, long term) {
-        Result result = log.apply(new MemberChange(
-                        kind, Member.newBuilder().setID(member.value()).build(), 0))
-                .join();
+        Member target = Member.newBuilder().setID(member.value()).build();
+        Result result = updateRegistry(new MemberChange(kind, target, 0));
         boolean stopped = result instanceof Result.Failed failed && failed.error() == ApiError.STOPPED;
         return stopped || consensus.status().term() != term ? UNKNOWN_OUTCOME : result;
     }
 
-    /** A leader never removes itself: JRaft would let it confirm reads by a majority that it is no part of. */
+    /** Replicates a change of the registry and blocks until it is applied or has failed. */
+    Result updateRegistry(MemberChange change) {
+        CompletableFuture<Result> result = new CompletableFuture<>();
+        proposer.submit(PendingWrite.of(CommandType.MEMBER_CHANGE, change.encode(), Runnable::run, result::complete));
+        return result.join();
+    }
+
+    /** A leader never removes itself, because JRaft would let it confirm reads with a quorum that it is not part of. */
     private void handOver() {
         MemberId successor = membership.members().voters().stream()
                 .filter(voter -> !voter.equals(self) && isAlive(voter) && !failedSuccessors.contains(voter))
                 .max(Comparator.comparingLong(membership::logEnd))
                 .orElse(null);
         if (successor != null) {
-            failedSuccessors.add(successor); // unless the next line returns
+            failedSuccessors.add(successor); // cleared below if the transfer succeeds
             consensus.transferLeadership(successor).join();
         }
         failedSuccessors.clear();
     }
 
-    /** Starts to repair differences between registry and configuration, if this member leads. Called periodically. */
-    void tick() {
+    /**
+     * Starts to repair differences between the registry and the Raft configuration, if this member is the leader.
+     * Called periodically.
+     */
+    public void tick() {
         boolean due = consensus.status().leading() && System.nanoTime() - nextRepairNanos >= 0;
         if (!due || steps().isEmpty() || !repairing.compareAndSet(false, true)) {
             return;
@@ -258,11 +282,14 @@ final class MembershipKeeper {
                 }
             });
         } catch (RejectedExecutionException e) {
-            repairing.set(false); // each of the queued changes repairs, too
+            repairing.set(false); // every queued change also repairs
         }
     }
 
-    /** Only members recorded as removed are taken out: the registry of a new cluster may still be incomplete. */
+    /**
+     * Returns the steps that make the configuration match the registry. Only members recorded as removed are removed,
+     * because the registry of a new cluster may still be incomplete.
+     */
     private List<Step> steps() {
         Members present = membership.members();
         List<Step> steps = new ArrayList<>();
@@ -275,7 +302,7 @@ final class MembershipKeeper {
                 if (listed.getIsLearner()) {
                     steps.add(new Step(Kind.PROMOTE, member));
                 }
-            } else if (connected.test(member)) {
+            } else if (isConnected(member)) {
                 if (!present.learners().contains(member)) {
                     steps.add(new Step(Kind.ADD_LEARNER, member));
                 } else if (!listed.getIsLearner() && isInSync(member)) {
@@ -304,14 +331,14 @@ final class MembershipKeeper {
                         .addKeyValue("raft-conf-change", step.kind().text)
                         .addKeyValue("raft-conf-change-node-id", step.member().toString())
                         .addKeyValue("error", e.getMessage())
-                        .log("a configuration change has to wait");
+                        .log("failed to apply a configuration change; will retry");
             }
             lastFailed = step;
             nextRepairNanos = System.nanoTime() + electionTimeout.toNanos();
         }
     }
 
-    /** Returns when the new configuration is committed, past its joint stage. */
+    /** Blocks until the new configuration is committed and has left joint consensus. */
     private void apply(Step step) {
         CompletableFuture<Void> committed = switch (step.kind()) {
             case ADD_LEARNER -> membership.addLearner(step.member());
@@ -326,17 +353,37 @@ final class MembershipKeeper {
                 .log("applied a configuration change through raft");
     }
 
-    /** Whether this member leads and a learner has nearly all of its log. */
+    /** Returns whether this member is the leader and the learner has nearly all of its log. */
     boolean isInSync(MemberId learner) {
         return consensus.status().leading()
                 && membership.logEnd(learner) >= IN_SYNC * consensus.status().committedIndex();
     }
 
-    private boolean isAlive(MemberId member) {
-        return member.equals(self) || (connected.test(member) && membership.isResponsive(member));
+    /**
+     * Returns whether this member is the leader and another snapshot would truncate entries that a connected member
+     * still needs. The log is truncated up to the previous snapshot, and a follower can be sent entries only while its
+     * last entry is still in the log.
+     */
+    public boolean isLogNeededByFollower() {
+        ConsensusStatus status = consensus.status();
+        // Unlike the Raft configuration, the registry includes a new voter that is still catching up.
+        return status.leading()
+                && status.snapshotIndex() > 0
+                && registry.all().stream()
+                        .map(member -> new MemberId(member.getID()))
+                        .filter(member -> !member.equals(status.leader()) && isConnected(member))
+                        .anyMatch(member -> membership.logEnd(member) <= status.snapshotIndex());
     }
 
-    /** Waits for at most an election timeout, and fails like a change if leadership is lost meanwhile. */
+    private boolean isConnected(MemberId member) {
+        return network.connectedSinceNanos(member) != 0;
+    }
+
+    private boolean isAlive(MemberId member) {
+        return member.equals(self) || (isConnected(member) && membership.isResponsive(member));
+    }
+
+    /** Waits for at most one election timeout. Throws like a failed change if leadership is lost meanwhile. */
     private boolean await(BooleanSupplier condition) {
         long deadline = System.nanoTime() + electionTimeout.toNanos();
         while (!condition.getAsBoolean()) {
@@ -349,5 +396,62 @@ final class MembershipKeeper {
             LockSupport.parkNanos(POLL_NANOS);
         }
         return true;
+    }
+
+    /**
+     * A removal or promotion, which only the leader can execute, and its wire format.
+     *
+     * <pre>
+     *   request  = member ID (8 bytes), promote (1 byte), repeated (1 byte)
+     *   response = 1, MemberListResponse  |  0, name of the ApiError
+     * </pre>
+     *
+     * @param promote false for a removal
+     * @param repeated whether an earlier attempt may have succeeded, in which case finding the change made is not an
+     *     error
+     */
+    record VoterChange(MemberId member, boolean promote, boolean repeated) {
+        private static final int BYTES = Long.BYTES + 2;
+
+        ByteBuffer encode() {
+            return ByteBuffer.allocate(BYTES)
+                    .putLong(member.value())
+                    .put((byte) (promote ? 1 : 0))
+                    .put((byte) (repeated ? 1 : 0))
+                    .flip();
+        }
+
+        static VoterChange decode(ByteBuffer request) {
+            return new VoterChange(new MemberId(request.getLong()), request.get() == 1, request.get() == 1);
+        }
+
+        static ByteBuffer encodeResult(Result result) {
+            byte[] body = switch (result) {
+                case Result.MembersChanged changed ->
+                    MemberListResponse.newBuilder()
+                            .addAllMembers(changed.members())
+                            .build()
+                            .toByteArray();
+                case Result.Failed failed -> failed.error().name().getBytes(StandardCharsets.US_ASCII);
+                default -> throw new IllegalArgumentException("not the result of a membership change: " + result);
+            };
+            return ByteBuffer.allocate(1 + body.length)
+                    .put((byte) (result instanceof Result.Failed ? 0 : 1))
+                    .put(body)
+                    .flip();
+        }
+
+        static Result decodeResult(ByteBuffer response) {
+            if (response.get() == 0) {
+                return new Result.Failed(ApiError.valueOf(
+                        StandardCharsets.US_ASCII.decode(response).toString()));
+            }
+            try {
+                return new Result.MembersChanged(
+                        ProtoParser.parse(MemberListResponse.parser(), response).getMembersList());
+            } catch (InvalidProtocolBufferException e) {
+                throw new IllegalArgumentException("malformed member list", e);
+            }
+        }
     }
 }

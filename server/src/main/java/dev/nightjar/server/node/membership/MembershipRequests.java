@@ -13,13 +13,11 @@ import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.cluster.MemberRegistry;
-import dev.nightjar.server.node.NodeSettings;
-import dev.nightjar.server.node.NodeThreads;
-import dev.nightjar.server.node.proposal.PendingWrite;
+import dev.nightjar.server.node.membership.MembershipKeeper.VoterChange;
+import dev.nightjar.server.node.proposal.Proposer;
 import dev.nightjar.server.peer.PeerException;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.peer.PeerQueries;
@@ -31,19 +29,17 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Consumer;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Carries out clients' membership changes, each on its own thread. Removals and promotions go to the leader's {@link
- * MembershipKeeper}, again if the leader changes; additions and updates change only the registry. Before a change is
- * acknowledged, the reachable members apply it. Thread-safe.
+ * Executes clients' membership changes, each on its own thread. Removals and promotions go to the leader's
+ * {@link MembershipKeeper} and are retried if the leader changes; additions and updates change only the registry. A
+ * change is acknowledged once the reachable members have applied it. Thread-safe.
  */
 public final class MembershipRequests {
     private static final int MAX_REQUESTS = 64;
 
-    /** Between attempts, and between checks for a new leader during one. */
+    /** The delay between attempts, and between checks for a new leader during an attempt. */
     private static final long RETRY_MILLIS = 20;
 
     private final MemberId self;
@@ -51,7 +47,6 @@ public final class MembershipRequests {
     private final MemberRegistry registry;
     private final PeerNetwork network;
     private final PeerQueries queries;
-    private final Function<MemberChange, CompletableFuture<Result>> log;
     private final TaskRunner tasks;
     private final MembershipKeeper keeper;
     private final Duration electionTimeout;
@@ -59,40 +54,26 @@ public final class MembershipRequests {
     private final Semaphore capacity = new Semaphore(MAX_REQUESTS);
     private volatile boolean closed;
 
+    /** Creates the handler and starts to serve the requests of other members. */
     public MembershipRequests(
             MemberId self,
             Consensus consensus,
             MemberRegistry registry,
             PeerNetwork network,
             PeerQueries queries,
-            Consumer<PendingWrite> writes,
-            NodeThreads threads,
-            NodeSettings settings) {
-        this.tasks = threads.tasks();
+            MembershipKeeper keeper,
+            TaskRunner tasks,
+            Proposer.Timeouts timeouts) {
         this.self = self;
         this.consensus = consensus;
         this.registry = registry;
         this.network = network;
         this.queries = queries;
-        this.electionTimeout = settings.timing().election();
-        this.timeout = settings.requestTimeout();
-        this.log = change -> {
-            CompletableFuture<Result> result = new CompletableFuture<>();
-            writes.accept(PendingWrite.of(CommandType.MEMBER_CHANGE, change.encode(), Runnable::run, result::complete));
-            return result;
-        };
-        this.keeper = new MembershipKeeper(
-                self,
-                consensus,
-                registry,
-                this::isConnected,
-                log,
-                threads.named("nightjar-membership"),
-                electionTimeout);
-    }
-
-    /** Starts to serve the requests of other members. */
-    public void serve() {
+        this.keeper = keeper;
+        this.tasks = tasks;
+        this.electionTimeout = timeouts.election();
+        this.timeout = timeouts.request();
+        // Decoding runs inside a future, so that a malformed request fails the response instead of throwing.
         queries.serve(
                 PeerQueries.Topic.VOTER_CHANGE,
                 (_, request) -> CompletableFuture.completedFuture(request)
@@ -111,11 +92,6 @@ public final class MembershipRequests {
         return ByteBuffer.wrap(new byte[] {(byte) (value ? 1 : 0)});
     }
 
-    /** See {@link MembershipKeeper#tick}. */
-    public void tick() {
-        keeper.tick();
-    }
-
     /** Completes with {@link Result.MembersChanged} or {@link Result.Failed}. */
     public CompletableFuture<Result> submit(MemberChange change) {
         if (!capacity.tryAcquire()) {
@@ -130,10 +106,10 @@ public final class MembershipRequests {
         boolean promote = change.kind() == MemberChange.Kind.PROMOTE;
         Result result = promote || change.kind() == MemberChange.Kind.REMOVE
                 ? sendToLeader(new VoterChange(member, promote, false), deadline)
-                : log.apply(change).join();
+                : keeper.updateRegistry(change);
         if (result instanceof Result.MembersChanged changed) {
             awaitApplied(changed.members());
-            // Until it has applied its promotion, a member refuses clients instead of making them wait.
+            // Wait for the promoted member, which rejects clients until it has applied its promotion.
             while (promote && !applied(member).join()) {
                 if (!awaitRetry(deadline)) {
                     return expired();
@@ -152,7 +128,7 @@ public final class MembershipRequests {
             } else if (!result.equals(RETRY)) {
                 return result;
             }
-            if (network.isExpelled()) { // the others do so only after the removal, and may cut off the response
+            if (network.isExpelled()) { // peers expel a member only after its removal, which may cut off the response
                 return !change.promote() && change.member().equals(self)
                         ? new Result.MembersChanged(registry.all().stream()
                                 .filter(other -> other.getID() != self.value())
@@ -164,7 +140,7 @@ public final class MembershipRequests {
         return change.promote() && leaderless ? new Result.Failed(ApiError.NO_LEADER) : expired();
     }
 
-    /** Results are those of {@link MembershipKeeper#change}. */
+    /** Sends a change to the current leader once; returns a result of {@link MembershipKeeper#change}. */
     private Result attempt(VoterChange change, long deadline) {
         ConsensusStatus status = consensus.status();
         MemberId leader = status.leader();
@@ -197,7 +173,10 @@ public final class MembershipRequests {
         return cause instanceof PeerException e ? e.reason() : null;
     }
 
-    /** Serializable member lists and joining members read a member's local state. One that hangs is not waited for. */
+    /**
+     * Waits until the members have applied the change, because serializable member lists and joining members read local
+     * state. An unresponsive member delays this by at most one election timeout.
+     */
     private void awaitApplied(List<Member> members) {
         CompletableFuture<?>[] barriers = members.stream()
                 .filter(member -> !member.getName().isEmpty())
@@ -208,7 +187,10 @@ public final class MembershipRequests {
                 .join();
     }
 
-    /** Whether a member has passed a read barrier. One that refuses is stopping, or too old to know the query. */
+    /**
+     * Completes with whether a member has passed a read barrier. A member that rejects the query is stopping or too old
+     * to support it, and counts as passed.
+     */
     private CompletableFuture<Boolean> applied(MemberId member) {
         return member.equals(self)
                 ? consensus.readBarrier(timeout).handle((_, failure) -> failure == null)
@@ -216,10 +198,6 @@ public final class MembershipRequests {
                         .handle((response, failure) -> response == null
                                 ? reasonOf(failure) == PeerException.Reason.REFUSED
                                 : response.get() == 1);
-    }
-
-    private boolean isConnected(MemberId member) {
-        return network.connectedSinceNanos(member) != 0;
     }
 
     private boolean awaitRetry(long deadline) {

@@ -2,6 +2,13 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** TODO describe dev.nightjar.server.node.membership */
+/**
+ * Membership changes. There are two lists of members: the replicated {@link dev.nightjar.core.cluster.MemberRegistry},
+ * which clients see, and JRaft's configuration, which decides who votes.
+ *
+ * <p>Start at {@link dev.nightjar.server.node.membership.MembershipRequests};
+ * {@link dev.nightjar.server.node.membership.MembershipKeeper} keeps the two lists consistent. Depends on
+ * {@code node.proposal} and {@code node.datadir}.
+ */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.node.membership;

@@ -4,14 +4,18 @@
  */
 package dev.nightjar.server.node.proposal;
 
-import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandCodec;
+import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Caller;
-import dev.nightjar.server.node.maintenance.StoreQuota;
+import dev.nightjar.server.node.proposal.Proposer.SpaceGuard;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -19,125 +23,108 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One write on its way through the log: a client's, created and finished on its loop, or one of the member's own, on
- * its ticker. In between it only passes through queues.
+ * One command on its way through the Raft log. It is created, submitted and completed on one event loop (the ticker,
+ * for a member's own writes); other threads receive it only through queues.
  */
 public abstract class PendingWrite {
     private static final Logger LOG = LoggerFactory.getLogger(PendingWrite.class);
 
     private final CommandType type;
     private final byte[] body;
-    private final Executor loop;
+    private final Executor eventLoop;
     private Caller caller = Caller.ANONYMOUS;
+    private @Nullable SpaceGuard spaceGuard;
+    private @Nullable Steps tracer;
     private long submittedNanos;
-    private @Nullable Steps steps;
-    private long turnNanos;
-    private long appliedNanos;
+    private long applyStartNanos;
+    private long applyEndNanos;
     private boolean finished;
-    private @Nullable StoreQuota quota;
 
-    /**
-     * @param body the request's bytes
-     * @param loop where {@link #complete} is to be called
-     */
-    protected PendingWrite(CommandType type, byte[] body, Executor loop) {
-        this.type = type;
-        this.body = body;
-        this.loop = loop;
+    /** Receives the phases of a traced write. Times are {@link System#nanoTime} values. */
+    @FunctionalInterface
+    public interface Steps {
+        void done(String name, long startNanos, long endNanos);
     }
 
-    /**
-     * One of the writes that are few, so that an object more does not matter.
-     *
-     * @param then takes the outcome, see {@link #complete}
-     */
-    public static PendingWrite of(CommandType type, byte[] body, Executor loop, Consumer<Result> then) {
-        return new PendingWrite(type, body, loop) {
+    /** @param body the serialized request */
+    protected PendingWrite(CommandType type, byte[] body, Executor eventLoop) {
+        this.type = type;
+        this.body = body;
+        this.eventLoop = eventLoop;
+    }
+
+    /** Creates a write with a callback. Hot paths subclass instead, which saves an allocation. */
+    public static PendingWrite of(CommandType type, byte[] body, Executor eventLoop, Consumer<Result> callback) {
+        return new PendingWrite(type, body, eventLoop) {
             @Override
             protected void complete(Result result) {
-                then.accept(result);
+                callback.accept(result);
             }
         };
     }
 
-    /** Notes who sent it, before it is submitted. */
-    public final PendingWrite by(Caller sender) {
-        caller = sender;
+    /** Receives the result, exactly once, on the event loop. */
+    protected abstract void complete(Result result);
+
+    /** Sets the user whose permissions are checked at apply time. Must be called before the write is submitted. */
+    public final PendingWrite by(Caller caller) {
+        this.caller = caller;
         return this;
     }
 
-    /** One that changes nothing: a look at the alarms. */
-    public static PendingWrite ofNothing(Executor loop, Consumer<Result> then) {
-        return of(CommandType.ALARM, AlarmRequest.getDefaultInstance().toByteArray(), loop, then);
+    /** Enables tracing. Must be called before the write is submitted. */
+    public final void trace(Steps tracer) {
+        this.tracer = tracer;
+    }
+
+    /** Reports the commit and apply phases, if the write is traced and was applied. */
+    protected final void tellSteps() {
+        if (tracer != null && applyEndNanos != 0) {
+            tracer.done("commit", submittedNanos, applyStartNanos);
+            tracer.done("apply", applyStartNanos, applyEndNanos);
+        }
     }
 
     public final CommandType type() {
         return type;
     }
 
-    public final byte[] body() {
-        return body;
-    }
-
-    /** Bytes that it takes of a log entry. */
-    final int entryBytes() {
-        return CommandCodec.bytes(caller, body);
-    }
-
-    final void encode(ByteBuffer entry) {
-        CommandCodec.putCommand(entry, type, caller, body);
-    }
-
-    final Executor loop() {
-        return loop;
-    }
-
-    /** Notes when the write entered the queue; before other threads see it. */
-    public final void submitted(long nanos) {
-        submittedNanos = nanos;
-    }
-
     public final long submittedNanos() {
         return submittedNanos;
     }
 
-    /** Is told of the steps of a write; the times are those of {@link System#nanoTime}. */
-    @FunctionalInterface
-    public interface Steps {
-        void done(String name, long fromNanos, long untilNanos);
+    final byte[] body() {
+        return body;
     }
 
-    /** Has the steps of this write told before it is complete. */
-    public final void trace(Steps told) {
-        steps = told;
+    final Executor eventLoop() {
+        return eventLoop;
     }
 
-    /**
-     * Notes when it was carried out, if anybody wants to know; on the apply thread, before it is finished.
-     *
-     * @param turnNanos when its entry had its turn
-     */
-    public final void applied(long turnNanos) {
-        if (steps != null) {
-            this.turnNanos = turnNanos;
-            appliedNanos = System.nanoTime();
-        }
+    final int encodedBytes() {
+        return CommandCodec.bytes(caller, body);
     }
 
-    /** How long it waited for the log, and how long it took to carry out; nothing unless it was. */
-    protected final void tellSteps() {
-        Steps told = steps;
-        if (told != null && appliedNanos != 0) {
-            told.done("commit", submittedNanos, turnNanos);
-            told.done("apply", turnNanos, appliedNanos);
+    final void setSpaceGuard(SpaceGuard spaceGuard) {
+        this.spaceGuard = spaceGuard;
+    }
+
+    final void markSubmitted(long nowNanos) {
+        submittedNanos = nowNanos;
+    }
+
+    final void markApplied(long startNanos) {
+        if (tracer != null) {
+            applyStartNanos = startNanos;
+            applyEndNanos = System.nanoTime();
         }
     }
 
     /**
-     * Hands over the outcome; later calls do nothing, as a result may come after a time-out. On the loop. Throws
-     * nothing, as other writes are finished in the same task.
+     * Completes the write on its event loop. A second result, such as one that follows a timeout, is dropped. Never
+     * throws, because the same task completes other writes.
      */
-    public final void finish(Result result) {
+    final void finish(Result result) {
         if (finished) {
             result.drop();
             return;
@@ -146,24 +133,37 @@ public abstract class PendingWrite {
         try {
             complete(result);
         } catch (RuntimeException e) {
-            LOG.atError().setCause(e).log("a {} could not be answered", type);
+            LOG.atError().setCause(e).log("failed to respond to a {}", type);
         }
     }
 
-    /** Sets, before it is submitted, what raises the alarm if the write is rejected for a full disk. */
-    public final void subjectTo(StoreQuota storeQuota) {
-        quota = storeQuota;
-    }
-
-    /** Finishes a write that was not applied. */
     final void fail(ApiError error) {
-        if (error == ApiError.NO_SPACE && quota != null) {
-            quota.rejectForFullDisk(loop, reported -> finish(new Result.Failed(reported)));
+        if (error == ApiError.NO_SPACE && spaceGuard != null) {
+            spaceGuard.onRejected(eventLoop, reported -> finish(new Result.Failed(reported)));
         } else {
             finish(new Result.Failed(error));
         }
     }
 
-    /** The write's outcome, once, on the loop. */
-    protected abstract void complete(Result result);
+    /** Fails writes from any thread, with one task per event loop. */
+    static void failAll(List<PendingWrite> writes, ApiError error) {
+        Map<Executor, List<PendingWrite>> groups = new IdentityHashMap<>();
+        for (PendingWrite write : writes) {
+            groups.computeIfAbsent(write.eventLoop, _ -> new ArrayList<>()).add(write);
+        }
+        groups.forEach((eventLoop, group) -> eventLoop.execute(() -> group.forEach(write -> write.fail(error))));
+    }
+
+    static ByteBuffer encodeEntry(EntryOrigin origin, List<PendingWrite> writes) {
+        int bytes = CommandCodec.ENTRY_HEADER_BYTES;
+        for (PendingWrite write : writes) {
+            bytes += write.encodedBytes();
+        }
+        ByteBuffer entry = ByteBuffer.allocate(bytes);
+        CommandCodec.putEntryHeader(entry, origin, writes.size());
+        for (PendingWrite write : writes) {
+            CommandCodec.putCommand(entry, write.type, write.caller, write.body);
+        }
+        return entry.flip();
+    }
 }

@@ -5,67 +5,102 @@
 package dev.nightjar.server.node.proposal;
 
 import dev.nightjar.core.ApiError;
-import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
+import dev.nightjar.core.apply.CommandType;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
-import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * The writes of one log entry, and where that is on its way. Formed by the batcher; whoever moves it to its last stage
- * answers the writes and then calls {@link #end}. Any thread.
+ * The writes of one log entry and the state of its delivery, see {@link ProposalRouter}. The thread that moves a batch
+ * to a terminal state completes its writes and calls {@link #release}. Thread-safe.
  */
-public final class ProposalBatch {
-    private final ProposalBatcher batcher;
+final class ProposalBatch {
+    private final Listener listener;
     private final EntryOrigin origin;
     private final List<PendingWrite> writes;
+    private final int bytes;
     private final long proposedNanos;
-    private final AtomicReference<Stage> stage = new AtomicReference<>(Stage.HERE);
-    private final AtomicBoolean inFlight = new AtomicBoolean(true);
+    private final AtomicReference<State> state = new AtomicReference<>(State.UNSENT);
+    private final AtomicBoolean inWindow = new AtomicBoolean(true);
+
+    /** Is notified when a batch no longer counts against a limit. Each method is called once per batch. */
+    interface Listener {
+        /** The batch no longer counts as in flight. */
+        void onLeftWindow(ProposalBatch batch);
+
+        /** The batch no longer counts as pending. */
+        void onReleased(ProposalBatch batch);
+    }
 
     /**
-     * A stage of an entry's way, see {@link ProposalRouter}. Each sending has one of its own, so that nobody takes news
-     * of an earlier one for that of the last.
-     *
-     * @param term of the leader that the entry was sent to; 0 if it is in no log
+     * Groups of commands that have separate queues and limits, so that a flood of one cannot delay or reject another.
      */
-    public record Stage(Kind kind, long term) {
-        /** It is in no log. */
-        public static final Stage HERE = new Stage(Kind.HERE, 0);
+    enum ProposalClass {
+        /** Key-value and auth writes. */
+        DATA,
+        /** Lease grants and revocations. */
+        LEASE,
+        /** Renewals, expiries and the lease clock, which have deadlines. */
+        LEASE_TIME,
+        /** Membership, alarms and versions. */
+        CLUSTER;
 
-        /** The log has handed it over here. */
-        static final Stage APPLIED = new Stage(Kind.APPLIED, 0);
-
-        /** Nobody waits for it any more. */
-        static final Stage GIVEN_UP = new Stage(Kind.GIVEN_UP, 0);
-
-        public enum Kind {
-            HERE,
-            /** On its way; somebody will tell what has become of it. */
-            SENT,
-            /** It may be in the log, and nobody will tell. */
-            OPEN,
-            APPLIED,
-            GIVEN_UP
+        static ProposalClass of(CommandType type) {
+            return switch (type) {
+                case PUT, DELETE_RANGE, TXN, COMPACTION, AUTH -> DATA;
+                case LEASE_GRANT, LEASE_REVOKE -> LEASE;
+                case LEASE_RENEW, LEASE_EXPIRE, LEASE_CLOCK -> LEASE_TIME;
+                default -> CLUSTER;
+            };
         }
 
-        boolean mayBeInLog() {
-            return kind == Kind.SENT || kind == Kind.OPEN;
-        }
-
-        boolean isLast() {
-            return kind == Kind.APPLIED || kind == Kind.GIVEN_UP;
+        /**
+         * Returns the bytes that may be queued or in flight. Data writes get an eighth of the heap and may occupy a
+         * quarter, because G1 allocates a whole region for an array larger than half a region.
+         */
+        long maxPendingBytes(long heapBytes) {
+            return this == DATA ? Math.min(128L << 20, heapBytes / 8) : Math.min(8L << 20, heapBytes / 128);
         }
     }
 
-    ProposalBatch(ProposalBatcher batcher, EntryOrigin origin, List<PendingWrite> writes, long proposedNanos) {
-        this.batcher = batcher;
+    /**
+     * A delivery state. States are compared by identity and each attempt has its own instance, so a late response to an
+     * earlier attempt has no effect.
+     *
+     * @param term the term of the leader that the entry was sent to, or 0
+     */
+    record State(Kind kind, long term) {
+        static final State UNSENT = new State(Kind.UNSENT, 0);
+        static final State APPLIED = new State(Kind.APPLIED, 0);
+        static final State ABANDONED = new State(Kind.ABANDONED, 0);
+
+        enum Kind {
+            /** Not in any log. */
+            UNSENT,
+            /** Sent to a leader; a response or a failure will follow. */
+            SENT,
+            /** Possibly in the log; no further response will follow. */
+            IN_DOUBT,
+            APPLIED,
+            ABANDONED
+        }
+
+        boolean isPossiblyInLog() {
+            return kind == Kind.SENT || kind == Kind.IN_DOUBT;
+        }
+
+        boolean isTerminal() {
+            return kind == Kind.APPLIED || kind == Kind.ABANDONED;
+        }
+    }
+
+    ProposalBatch(Listener listener, EntryOrigin origin, List<PendingWrite> writes, int bytes, long proposedNanos) {
+        this.listener = listener;
         this.origin = origin;
         this.writes = writes;
+        this.bytes = bytes;
         this.proposedNanos = proposedNanos;
     }
 
@@ -73,85 +108,72 @@ public final class ProposalBatch {
         return origin;
     }
 
-    public List<PendingWrite> writes() {
+    List<PendingWrite> writes() {
         return writes;
     }
 
-    /** See {@link ProposalClass#isUrgent}; all writes of an entry have the same class. */
-    boolean isUrgent() {
-        return ProposalClass.of(writes.getFirst().type()).isUrgent();
+    /** Returns the encoded size of the writes, without the entry header. */
+    int bytes() {
+        return bytes;
     }
 
     long proposedNanos() {
         return proposedNanos;
     }
 
-    /** Bytes of all writes. */
-    int bytes() {
-        int bytes = 0;
-        for (PendingWrite write : writes) {
-            bytes += write.entryBytes();
-        }
-        return bytes;
+    /** Returns whether the entry bypasses data writes, both when it is forwarded and at the leader. */
+    boolean isUrgent() {
+        return ProposalClass.of(writes.getFirst().type()) != ProposalClass.DATA;
     }
 
-    /** The entry's bytes. */
-    public ByteBuffer encode() {
-        ByteBuffer entry = ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + bytes());
-        CommandCodec.putEntryHeader(entry, origin, writes.size());
-        for (PendingWrite write : writes) {
-            write.encode(entry);
-        }
-        return entry.flip();
+    ByteBuffer encode() {
+        return PendingWrite.encodeEntry(origin, writes);
     }
 
-    Stage stage() {
-        return stage.get();
+    State state() {
+        return state.get();
     }
 
-    /** Goes on from a stage, unless it is in another one meanwhile. */
-    public boolean move(Stage from, Stage to) {
-        return stage.compareAndSet(from, to);
+    boolean transition(State expected, State next) {
+        return state.compareAndSet(expected, next);
     }
 
-    /** Goes to a last stage; false if it is in one already. */
-    boolean finish(Stage last) {
-        return !stage.getAndUpdate(before -> before.isLast() ? before : last).isLast();
+    /** Moves to a terminal state; returns false if the batch is already in one. */
+    boolean terminate(State terminal) {
+        return !state.getAndUpdate(current -> current.isTerminal() ? current : terminal)
+                .isTerminal();
     }
 
-    /** Nobody waits for it any more, unless it is in another stage meanwhile. */
-    void giveUp(Stage from, ApiError reason) {
-        if (move(from, Stage.GIVEN_UP)) {
-            fail(reason);
-            end();
+    /** Fails and releases the batch if it is still in the expected state. */
+    void abandon(State expected, ApiError error) {
+        if (transition(expected, State.ABANDONED)) {
+            fail(error);
+            release();
         }
     }
 
-    /** Another entry may go in its place; false if that has been said before. */
-    boolean leaveFlight() {
-        return inFlight.getAndSet(false);
+    /** Fails and releases the batch unless it is already in a terminal state. */
+    void abandon(ApiError error) {
+        if (terminate(State.ABANDONED)) {
+            fail(error);
+            release();
+        }
     }
 
-    /** Another entry may go in its place, though its end is not known. */
+    /** Fails the writes without changing the state. */
+    void fail(ApiError error) {
+        PendingWrite.failAll(writes, error);
+    }
+
+    /** Lets the next entry be sent, even if the outcome of this one is unknown. Idempotent. */
+    void leaveWindow() {
+        if (inWindow.getAndSet(false)) {
+            listener.onLeftWindow(this);
+        }
+    }
+
     void release() {
-        batcher.released(this);
-    }
-
-    /** All writes have their results, or are about to. */
-    public void end() {
-        batcher.ended(this);
-    }
-
-    /** Answers all writes with an error, each on its loop. */
-    public void fail(ApiError error) {
-        byLoop().forEach((loop, own) -> loop.execute(() -> own.forEach(write -> write.fail(error))));
-    }
-
-    private IdentityHashMap<Executor, List<PendingWrite>> byLoop() {
-        IdentityHashMap<Executor, List<PendingWrite>> groups = new IdentityHashMap<>();
-        for (PendingWrite write : writes) {
-            groups.computeIfAbsent(write.loop(), loop -> new ArrayList<>()).add(write);
-        }
-        return groups;
+        listener.onReleased(this);
+        leaveWindow();
     }
 }

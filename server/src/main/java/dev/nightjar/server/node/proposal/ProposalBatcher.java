@@ -4,13 +4,19 @@
  */
 package dev.nightjar.server.node.proposal;
 
+import dev.nightjar.consensus.CongestionWindow;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandCodec;
+import dev.nightjar.server.node.proposal.Proposer.SpaceGuard;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -19,198 +25,207 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 
 /**
- * Turns single writes into log entries.
+ * Queues writes and combines them into log entries. Thread-safe; a thread that submits a write or completes an entry
+ * forms the next entry.
  *
- * <p>Writes queue up until the {@link ProposalPipeline} admits the next entry, and leave together: the busier the
- * server, the fuller its entries. Writes that fill an entry by themselves have a queue of their own, which takes turns
- * with the other one: what is small does not wait behind all of them.
+ * <p>An entry is sent at once if it is full or nothing is in flight. Otherwise it lingers until about two milliseconds
+ * after the previous one. With nearby peers the previous entry usually commits first, so batches grow with the load;
+ * with distant peers a write never waits a round trip for an earlier one. A {@link CongestionWindow} limits the bytes
+ * in flight, and with them the time that an urgent entry spends behind data writes in the log.
  *
- * <p>Any thread may submit; the caller forms the next entry if the batcher is idle. The queue is bounded: a write that
- * finds it full is refused with {@link ApiError#TOO_MANY_REQUESTS}.
+ * <p>Writes that fill an entry by themselves have a separate queue. The two queues alternate, so small writes do not
+ * wait behind a backlog of large ones. A write that exceeds the limits fails with {@link ApiError#TOO_MANY_REQUESTS}.
  */
-public final class ProposalBatcher {
-    /** Writes of one entry: beyond that the gain per write is gone. */
+final class ProposalBatcher implements ProposalBatch.Listener {
     static final int MAX_BATCH_WRITES = 200;
 
-    /** Bytes of one entry, unless a single write is larger: about what one disk write takes without slowing down. */
+    /** A larger write gets an entry of its own. */
     static final int MAX_BATCH_BYTES = 64 * 1024;
 
-    /** Bytes of the largest write: far above any sensible request, and what the log takes as one entry. */
     static final int MAX_WRITE_BYTES = ConsensusConfig.Limits.DEFAULT.maxEntryBytes() - CommandCodec.ENTRY_HEADER_BYTES;
 
-    /** Writes waiting or in flight, as many as etcd lets its log run ahead of its state. */
-    static final int MAX_PENDING = 5000;
+    /** The same as etcd's {@code maxGapBetweenApplyAndCommitIndex}. */
+    static final int MAX_PENDING_WRITES = 5000;
 
-    private final OwnEntries entries;
+    /** A quarter of what a leader accepts from all members together. */
+    private static final int MAX_ENTRIES_IN_FLIGHT = 256;
+
+    private static final long LINGER_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+
+    /** Added per entry in flight, so that the number of small entries grows with the square root of the latency. */
+    private static final long LINGER_NANOS_PER_ENTRY = LINGER_NANOS / 16;
+
+    private final PendingProposals proposals;
     private final Consumer<ProposalBatch> router;
-    private final LongSupplier nanoClock;
-    private final Predicate<PendingWrite> noSpaceFor;
+    private final LongSupplier nanoTime;
+    private final ScheduledExecutorService timer;
+    private final SpaceGuard spaceGuard;
     private final long maxPendingBytes;
-    private final ProposalPipeline pipeline;
-    private final Queue<PendingWrite> small = new ConcurrentLinkedQueue<>();
-    private final Queue<PendingWrite> large = new ConcurrentLinkedQueue<>();
-    private final AtomicInteger pending = new AtomicInteger();
-    private final AtomicLong pendingBytes = new AtomicLong();
-    private final AtomicInteger queued = new AtomicInteger();
+
+    private final Queue<PendingWrite> smallWrites = new ConcurrentLinkedQueue<>();
+    private final Queue<PendingWrite> largeWrites = new ConcurrentLinkedQueue<>();
+    private final AtomicInteger queuedWrites = new AtomicInteger();
     private final AtomicLong queuedBytes = new AtomicLong();
-
-    /** Held by the one thread that takes from the queue, until the entry that it forms is on its way. */
-    private final AtomicBoolean taking = new AtomicBoolean();
-
-    /** Whose turn it is; with {@link #taking} only. */
-    private boolean largeIsNext;
-
+    private final AtomicInteger pendingWrites = new AtomicInteger();
+    private final AtomicLong pendingBytes = new AtomicLong();
+    private final AtomicBoolean lingerTimerSet = new AtomicBoolean();
     private volatile boolean closed;
 
-    /**
-     * @param entries those that have not ended
-     * @param router brings them into the log, see {@link ProposalRouter}
-     * @param noSpaceFor whether a write has to be refused as the disk is full, also if it was taken before
-     * @param maxPendingBytes beyond which only a write that finds nothing waiting is taken
-     */
-    public ProposalBatcher(
-            OwnEntries entries,
+    /** A try-lock for removing writes from the queues. It also guards {@link #preferLarge}. */
+    private final AtomicBoolean draining = new AtomicBoolean();
+
+    private boolean preferLarge;
+
+    /** Its monitor guards the window and the two fields below. */
+    private final CongestionWindow window;
+
+    private int entriesInFlight;
+    private long lastSentNanos;
+
+    /** @param maxPendingBytes the limit on queued and in-flight bytes; a single write may exceed it */
+    ProposalBatcher(
+            PendingProposals proposals,
             Consumer<ProposalBatch> router,
-            LongSupplier nanoClock,
-            Predicate<PendingWrite> noSpaceFor,
+            LongSupplier nanoTime,
+            ScheduledExecutorService timer,
+            SpaceGuard spaceGuard,
             long maxPendingBytes,
-            ProposalPipeline pipeline) {
-        this.entries = entries;
+            Duration electionTimeout) {
+        this.proposals = proposals;
         this.router = router;
-        this.nanoClock = nanoClock;
-        this.noSpaceFor = noSpaceFor;
+        this.nanoTime = nanoTime;
+        this.timer = timer;
+        this.spaceGuard = spaceGuard;
         this.maxPendingBytes = maxPendingBytes;
-        this.pipeline = pipeline;
+        // Only a quarter may be in flight, because an entry in flight is copied several times.
+        this.window = new CongestionWindow(maxPendingBytes / 4, electionTimeout);
     }
 
-    /**
-     * Takes a write; on its loop. Its outcome, also a refusal, comes through {@link PendingWrite#finish}. The entry is
-     * formed at the end of the loop's turn, so that all writes read in one turn share it.
-     */
-    public void submit(PendingWrite write) {
+    /** Queues a write. The entry is formed in a later task, so writes read in one event loop iteration share it. */
+    void submit(PendingWrite write) {
         if (closed) {
             write.fail(ApiError.STOPPED);
             return;
         }
-        if (write.entryBytes() > MAX_WRITE_BYTES) {
+        int bytes = write.encodedBytes();
+        if (bytes > MAX_WRITE_BYTES) {
             write.fail(ApiError.REQUEST_TOO_LARGE);
             return;
         }
-        int bytes = write.entryBytes();
         long bytesBefore = pendingBytes.getAndAdd(bytes);
         boolean tooManyBytes = bytesBefore > 0 && bytesBefore + bytes > maxPendingBytes;
-        if (pending.incrementAndGet() > MAX_PENDING || tooManyBytes) {
-            left(1, bytes);
+        if (pendingWrites.incrementAndGet() > MAX_PENDING_WRITES || tooManyBytes) {
+            subtractPending(1, bytes);
             write.fail(ApiError.TOO_MANY_REQUESTS);
             return;
         }
-        write.submitted(nanoClock.getAsLong());
-        (bytes < MAX_BATCH_BYTES ? small : large).add(write);
+        write.markSubmitted(nanoTime.getAsLong());
+        (bytes < MAX_BATCH_BYTES ? smallWrites : largeWrites).add(write);
         long queuedBytesBefore = queuedBytes.getAndAdd(bytes);
-        int queuedBefore = queued.getAndIncrement();
+        int queuedBefore = queuedWrites.getAndIncrement();
         boolean fillsEntry = !isFullEntry(queuedBefore, queuedBytesBefore)
                 && isFullEntry(queuedBefore + 1, queuedBytesBefore + bytes);
         if (queuedBefore == 0 || fillsEntry) {
-            write.loop().execute(this::form);
+            write.eventLoop().execute(this::drain);
         }
     }
 
-    private void left(int writes, long bytes) {
-        pending.addAndGet(-writes);
-        pendingBytes.addAndGet(-bytes);
+    int pendingWrites() {
+        return pendingWrites.get();
     }
 
-    private void leftQueue(int writes, long bytes) {
-        queued.addAndGet(-writes);
-        queuedBytes.addAndGet(-bytes);
+    /** Fails the writes that have been queued for longer than the timeout. */
+    void expire(long timeoutNanos) {
+        long nowNanos = nanoTime.getAsLong();
+        tryExclusively(() -> rejectQueued(ApiError.TIMEOUT, write -> nowNanos - write.submittedNanos() > timeoutNanos));
+        drain();
     }
 
-    /** Writes waiting for their result. */
-    public int pending() {
-        return pending.get();
-    }
-
-    /** An entry is applied or given up. */
-    void ended(ProposalBatch batch) {
-        entries.remove(batch);
-        left(batch.writes().size(), batch.bytes());
-        released(batch);
-    }
-
-    /** What becomes of an entry cannot be known for now: the next one need not wait for it. */
-    void released(ProposalBatch batch) {
-        if (batch.leaveFlight()) {
-            pipeline.completed(batch.bytes(), nanoClock.getAsLong() - batch.proposedNanos());
-            form();
-        }
-    }
-
-    /** Refuses the writes that wait in the queue for longer than the limit. */
-    void expire(long limitNanos) {
-        long now = nanoClock.getAsLong();
-        withQueue(() -> refuseQueued(ApiError.TIMEOUT, write -> now - write.submittedNanos() > limitNanos));
-        form();
-    }
-
-    /** Refuses further writes and those still queued. */
+    /** Fails queued and future writes. */
     void close() {
         closed = true;
-        form();
+        drain();
     }
 
-    /** Does what the queue is due: forms entries, or empties it after the end. */
-    private void form() {
-        while (queued.get() > 0 && (closed || mayPropose())) {
-            if (!withQueue(closed ? () -> refuseQueued(ApiError.STOPPED, write -> true) : this::proposeNext)) {
-                // Whoever has the queue looks again when it is done.
-                return;
+    @Override
+    public void onLeftWindow(ProposalBatch batch) {
+        long latencyNanos = nanoTime.getAsLong() - batch.proposedNanos();
+        synchronized (window) {
+            entriesInFlight--;
+            window.acknowledged(batch.bytes(), latencyNanos);
+        }
+        drain();
+    }
+
+    @Override
+    public void onReleased(ProposalBatch batch) {
+        proposals.remove(batch);
+        subtractPending(batch.writes().size(), batch.bytes());
+    }
+
+    private void drain() {
+        while (queuedWrites.get() > 0 && (closed || isReadyToSend())) {
+            if (!tryExclusively(closed ? () -> rejectQueued(ApiError.STOPPED, _ -> true) : this::proposeNext)) {
+                return; // the lock holder checks the queues again after unlocking
             }
         }
     }
 
     /**
-     * Runs a task that takes from the queue, unless another thread is at it: false then. After true the caller has to
-     * {@link #form}, for what the others left to it.
+     * Runs a task that removes writes from the queues, unless another thread is doing so. After a successful call the
+     * caller must {@link #drain} on behalf of the threads that were turned away.
      */
-    private boolean withQueue(Runnable task) {
-        if (!taking.compareAndSet(false, true)) {
+    private boolean tryExclusively(Runnable task) {
+        if (!draining.compareAndSet(false, true)) {
             return false;
         }
         try {
             task.run();
         } finally {
-            taking.set(false);
+            draining.set(false);
         }
         return true;
     }
 
-    private boolean mayPropose() {
-        return pipeline.admits(isFullEntry(queued.get(), queuedBytes.get()), nanoClock.getAsLong(), this::form);
+    /** Returns whether the next entry may be sent now. Sets a timer if only the linger time prevents that. */
+    private boolean isReadyToSend() {
+        boolean full = isFullEntry(queuedWrites.get(), queuedBytes.get());
+        long nowNanos = nanoTime.getAsLong();
+        long remainingNanos;
+        synchronized (window) {
+            if (entriesInFlight >= MAX_ENTRIES_IN_FLIGHT
+                    || window.isFull()
+                    || window.bytesInFlight() >= spaceGuard.maxBytesInFlight()) {
+                return false;
+            }
+            remainingNanos = LINGER_NANOS + entriesInFlight * LINGER_NANOS_PER_ENTRY - (nowNanos - lastSentNanos);
+            if (entriesInFlight == 0 || full || remainingNanos <= 0) {
+                return true;
+            }
+        }
+        if (lingerTimerSet.compareAndSet(false, true)) {
+            try {
+                var _ = timer.schedule(this::onLingerElapsed, remainingNanos, TimeUnit.NANOSECONDS);
+            } catch (RejectedExecutionException e) {
+                lingerTimerSet.set(false); // the member is stopping, and close() fails the queued writes
+            }
+        }
+        return false;
+    }
+
+    private void onLingerElapsed() {
+        lingerTimerSet.set(false);
+        drain();
     }
 
     private static boolean isFullEntry(int writes, long bytes) {
         return writes >= MAX_BATCH_WRITES || bytes >= MAX_BATCH_BYTES;
     }
 
-    /** Takes the oldest writes out of the queue for as long as they meet the condition. */
-    private void refuseQueued(ApiError error, Predicate<PendingWrite> condition) {
-        refuseQueued(small, error, condition);
-        refuseQueued(large, error, condition);
-    }
-
-    private void refuseQueued(Queue<PendingWrite> queue, ApiError error, Predicate<PendingWrite> condition) {
-        for (PendingWrite next = queue.peek(); next != null && condition.test(next); next = queue.peek()) {
-            PendingWrite refused = queue.remove();
-            leftQueue(1, refused.entryBytes());
-            left(1, refused.entryBytes());
-            refused.loop().execute(() -> refused.fail(error));
-        }
-    }
-
     private void proposeNext() {
-        boolean isLarge = small.isEmpty() || (largeIsNext && !large.isEmpty());
-        largeIsNext = !isLarge;
-        Queue<PendingWrite> queue = isLarge ? large : small;
+        boolean takeLarge = smallWrites.isEmpty() || (preferLarge && !largeWrites.isEmpty());
+        preferLarge = !takeLarge;
+        Queue<PendingWrite> queue = takeLarge ? largeWrites : smallWrites;
         List<PendingWrite> writes = new ArrayList<>();
         int bytes = 0;
         while (writes.size() < MAX_BATCH_WRITES) {
@@ -218,24 +233,50 @@ public final class ProposalBatcher {
             if (next == null) {
                 break;
             }
-            if (noSpaceFor.test(next)) {
-                refuseQueued(ApiError.NO_SPACE, noSpaceFor);
+            if (spaceGuard.shouldReject(next)) {
+                rejectQueued(ApiError.NO_SPACE, spaceGuard::shouldReject);
                 continue;
             }
-            int more = next.entryBytes();
-            if (!writes.isEmpty() && CommandCodec.ENTRY_HEADER_BYTES + bytes + more > MAX_BATCH_BYTES) {
+            int nextBytes = next.encodedBytes();
+            if (!writes.isEmpty() && CommandCodec.ENTRY_HEADER_BYTES + bytes + nextBytes > MAX_BATCH_BYTES) {
                 break;
             }
             writes.add(queue.remove());
-            bytes += more;
+            bytes += nextBytes;
         }
         if (writes.isEmpty()) {
             return;
         }
-        leftQueue(writes.size(), bytes);
-        ProposalBatch batch = new ProposalBatch(this, entries.next(), writes, nanoClock.getAsLong());
-        pipeline.sent(bytes, batch.proposedNanos());
-        entries.add(batch);
+        subtractQueued(writes.size(), bytes);
+        ProposalBatch batch = new ProposalBatch(this, proposals.nextOrigin(), writes, bytes, nanoTime.getAsLong());
+        synchronized (window) {
+            entriesInFlight++;
+            lastSentNanos = batch.proposedNanos();
+            window.sent(bytes);
+        }
+        proposals.add(batch);
         router.accept(batch);
+    }
+
+    /** Fails writes from the head of each queue for as long as they match the condition. */
+    private void rejectQueued(ApiError error, Predicate<PendingWrite> condition) {
+        for (Queue<PendingWrite> queue : List.of(smallWrites, largeWrites)) {
+            for (PendingWrite next = queue.peek(); next != null && condition.test(next); next = queue.peek()) {
+                PendingWrite write = queue.remove();
+                subtractQueued(1, write.encodedBytes());
+                subtractPending(1, write.encodedBytes());
+                write.eventLoop().execute(() -> write.fail(error));
+            }
+        }
+    }
+
+    private void subtractQueued(int writes, long bytes) {
+        queuedWrites.addAndGet(-writes);
+        queuedBytes.addAndGet(-bytes);
+    }
+
+    private void subtractPending(int writes, long bytes) {
+        pendingWrites.addAndGet(-writes);
+        pendingBytes.addAndGet(-bytes);
     }
 }

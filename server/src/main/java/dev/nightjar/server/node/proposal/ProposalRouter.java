@@ -10,8 +10,9 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.server.node.proposal.ProposalBatch.Stage;
-import dev.nightjar.server.node.proposal.ProposalBatch.Stage.Kind;
+import dev.nightjar.core.apply.CommandCodec;
+import dev.nightjar.server.node.proposal.ProposalBatch.State;
+import dev.nightjar.server.node.proposal.ProposalBatch.State.Kind;
 import dev.nightjar.server.peer.PeerException;
 import dev.nightjar.server.peer.PeerLane;
 import dev.nightjar.server.peer.PeerNetwork;
@@ -19,120 +20,117 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Brings this member's entries into the log of whoever leads, and again into that of the next leader if they were lost
- * with the last one. Any thread; {@link #tick} is for the ticker.
+ * Sends this member's entries to the leader, and resends those that were lost in a change of leader. On the leader it
+ * also accepts the entries that other members forward. Thread-safe.
  *
  * <pre>
- *          a leader is known            the log hands it over here
- *   HERE ─────────────────────► SENT ──────────────────────────────► APPLIED
- *    ▲ ▲                       │    │                                   ▲
- *    │ └─ it was not written ──┘    │ nobody can tell                   │
- *    │                              ▼                                   │
- *    └── a later leader's       OPEN or SENT ───────────────────────────┘
- *        barrier has passed
+ *           a leader is known          applied on this member
+ *   UNSENT ───────────────────► SENT ─────────────────────────► APPLIED
+ *    ▲ ▲                        │  │                               ▲
+ *    │ └──── not appended ──────┘  │ no further response           │
+ *    │                             ▼                               │
+ *    └── barrier in a later term ─ IN_DOUBT or SENT ───────────────┘
  * </pre>
  *
- * <p><b>No entry is applied twice</b>, though it may be sent often. Leaders refuse what was meant for another term, so
- * an entry that was sent in term 5 is in the log with term 5 or not at all. It is sent again only after
- *
- * <ol>
- *   <li>this member has heard of a leader of a later term, say 7: a majority has voted in term 7;
- *   <li>a read barrier that began after that has passed: its leader had a majority's word that there is no later one,
- *       which none of a term before 7 can have had, and had committed an entry of its own term. All that is committed
- *       up to that entry is applied here.
- * </ol> Terms never fall along a log. So behind that entry there can be none of term 5 for ever, and if there were one
- * before it, it would have been applied here: {@link OwnEntries#applied} would have ended its way.
+ * <p><b>No entry is applied twice.</b> A leader rejects an entry that was meant for another term, so an entry sent in
+ * term T is in the log with term T or not at all. It is resent only after this member has seen a leader of a later
+ * term, and a read barrier that started after that has passed. A majority has voted in the later term, so only a leader
+ * of at least that term can confirm the barrier, and only after committing an entry of its own term. Everything up to
+ * that entry has then been applied here. Terms never decrease along the log, so the entry of term T cannot follow it;
+ * had it come earlier, {@link PendingProposals#claim} would have completed it.
  */
-public final class ProposalRouter {
-    private final OwnEntries entries;
+final class ProposalRouter {
+    // A forwarding request is the expected term (8 bytes) followed by the entry. The response is one of these bytes.
+    // It carries no results, because the sender computes them when it applies the entry.
+    private static final byte COMMITTED = 0;
+    private static final byte NOT_APPENDED = 1;
+    private static final byte OUTCOME_UNKNOWN = 2;
+
+    private final PendingProposals proposals;
     private final Consensus consensus;
+    private final LeaderAppender appender;
     private final PeerNetwork network;
-    private final LongSupplier nanoClock;
+    private final LongSupplier nanoTime;
     private final Duration timeout;
-
-    /** Whether a read barrier for entries of earlier terms is under way. */
-    private volatile boolean settling;
-
+    private volatile boolean barrierInFlight;
     private volatile boolean closed;
 
-    /** @param timeout how long a write may wait */
-    public ProposalRouter(
-            OwnEntries entries, Consensus consensus, PeerNetwork network, LongSupplier nanoClock, Duration timeout) {
-        this.entries = entries;
+    ProposalRouter(
+            PendingProposals proposals,
+            Consensus consensus,
+            LeaderAppender appender,
+            PeerNetwork network,
+            LongSupplier nanoTime,
+            Duration timeout) {
+        this.proposals = proposals;
         this.consensus = consensus;
+        this.appender = appender;
         this.network = network;
-        this.nanoClock = nanoClock;
+        this.nanoTime = nanoTime;
         this.timeout = timeout;
     }
 
-    /** Takes an entry, which waits if there is no leader. */
-    public void propose(ProposalBatch batch) {
+    /** Sends an entry. If there is no leader, it waits for {@link #retryPending}. */
+    void propose(ProposalBatch batch) {
         send(batch);
         if (closed) {
-            giveUp(batch, ApiError.STOPPED);
+            batch.abandon(ApiError.STOPPED);
         }
     }
 
-    /** Puts an entry of another member into the log, if this one leads in the term that the other one believes in. */
-    public CompletableFuture<ByteBuffer> forwarded(MemberId from, ByteBuffer request) {
-        return forwarded(from, request, false);
-    }
-
-    /** The same for an entry of an {@linkplain ProposalClass#isUrgent urgent} class. */
-    public CompletableFuture<ByteBuffer> forwardedUrgent(MemberId from, ByteBuffer request) {
-        return forwarded(from, request, true);
-    }
-
-    private CompletableFuture<ByteBuffer> forwarded(MemberId from, ByteBuffer request, boolean urgent) {
+    /** Validates an entry that another member has forwarded, and appends it if this member leads in the given term. */
+    CompletableFuture<ByteBuffer> onForwarded(MemberId from, ByteBuffer request, boolean urgent) {
         try {
-            long term = ForwardedEntry.takeTerm(from, request);
-            ForwardedEntry entry = new ForwardedEntry(urgent);
-            consensus.propose(request, term, entry);
-            return entry.answer();
+            long term = request.getLong();
+            if (CommandCodec.originOf(request).member() != from.value()) {
+                throw new IllegalArgumentException("member " + from + " forwarded an entry of another member");
+            }
+            CommandCodec.check(request);
+            ForwardedProposal proposal = new ForwardedProposal(urgent, new CompletableFuture<>());
+            appender.append(request, term, proposal);
+            return proposal.response();
         } catch (RuntimeException e) {
-            return CompletableFuture.failedFuture(e); // it is no entry
+            return CompletableFuture.failedFuture(e);
         }
     }
 
-    /** Sends what waits for a leader, and sees to what was sent to an earlier one; several times a second. */
-    public void tick() {
+    /** Sends the entries that wait for a leader, and starts the barrier for resending those of earlier terms. */
+    void retryPending() {
         ConsensusStatus status = consensus.status();
         if (status.leader() == null) {
             return;
         }
-        boolean anyEarlier = false;
-        for (ProposalBatch batch : entries.all()) {
-            if (batch.stage().kind() == Kind.HERE) {
+        boolean needsBarrier = false;
+        for (ProposalBatch batch : proposals.batches()) {
+            if (batch.state().kind() == Kind.UNSENT) {
                 send(batch);
             } else {
-                anyEarlier |= isEarlier(batch.stage(), status.term());
+                needsBarrier |= isSentBefore(batch.state(), status.term());
             }
         }
-        if (anyEarlier && !settling) {
-            settling = true;
+        if (needsBarrier && !barrierInFlight) {
+            barrierInFlight = true;
             var _ = consensus.readBarrier(timeout).whenComplete((_, failure) -> {
                 if (failure == null) {
-                    sendAgain(status.term());
+                    resendBefore(status.term());
                 }
-                settling = false;
+                barrierInFlight = false;
             });
         }
     }
 
-    private static boolean isEarlier(Stage stage, long term) {
-        return stage.mayBeInLog() && stage.term() < term;
+    private static boolean isSentBefore(State state, long term) {
+        return state.isPossiblyInLog() && state.term() < term;
     }
 
-    /** What was sent before this term and has not been applied by now never will be. */
-    private void sendAgain(long term) {
-        for (ProposalBatch batch : entries.all()) {
-            Stage stage = batch.stage();
-            if (isEarlier(stage, term) && batch.move(stage, Stage.HERE)) {
+    private void resendBefore(long term) {
+        for (ProposalBatch batch : proposals.batches()) {
+            State state = batch.state();
+            if (isSentBefore(state, term) && batch.transition(state, State.UNSENT)) {
                 send(batch);
             }
         }
@@ -141,118 +139,133 @@ public final class ProposalRouter {
     private void send(ProposalBatch batch) {
         ConsensusStatus status = consensus.status();
         MemberId leader = status.leader();
-        Stage sent = new Stage(Kind.SENT, status.term());
-        if (leader == null || !batch.move(Stage.HERE, sent)) {
+        State sent = new State(Kind.SENT, status.term());
+        if (leader == null || !batch.transition(State.UNSENT, sent)) {
             return;
         }
         if (status.leading()) {
-            consensus.propose(
-                    batch.encode(), sent.term(), new LocalProposal(batch.isUrgent(), why -> failed(batch, sent, why)));
+            appender.append(batch.encode(), sent.term(), new LocalProposal(batch, sent));
         } else {
             forward(batch, sent, leader, batch.isUrgent() ? PeerLane.URGENT : PeerLane.WRITES);
         }
     }
 
-    private record LocalProposal(boolean isUrgent, Consumer<ProposalFailure> onFailure) implements Proposal {
-        @Override
-        public void failed(ProposalFailure failure) {
-            onFailure.accept(failure);
-        }
+    private void forward(ProposalBatch batch, State sent, MemberId leader, PeerLane channel) {
+        var _ = network.send(leader, channel, encodeRequest(sent.term(), batch.encode()), timeout)
+                .whenComplete((response, failure) -> {
+                    boolean neverSent = response == null && isUnreachable(failure);
+                    if (neverSent && channel == PeerLane.URGENT) {
+                        forward(
+                                batch,
+                                sent,
+                                leader,
+                                PeerLane.WRITES); // an older leader does not serve the urgent channel
+                    } else if (neverSent || (response != null && response.get(response.position()) == NOT_APPENDED)) {
+                        markUnsent(batch, sent);
+                    } else {
+                        markInDoubt(batch, sent); // also if it is committed: it completes only when it is applied here
+                    }
+                });
     }
 
-    private void forward(ProposalBatch batch, Stage sent, MemberId leader, PeerLane lane) {
-        ByteBuffer request = ForwardedEntry.request(sent.term(), batch.encode());
-        var _ = network.send(leader, lane, request, timeout).whenComplete((answer, failure) -> {
-            if (lane == PeerLane.URGENT && answer == null && !hasLeft(failure)) {
-                // A leader of an earlier version does not serve this lane. The request was never sent.
-                forward(batch, sent, leader, PeerLane.WRITES);
-            } else {
-                answered(batch, sent, answer, failure);
-            }
-        });
+    static ByteBuffer encodeRequest(long term, ByteBuffer entry) {
+        return ByteBuffer.allocate(Long.BYTES + entry.remaining())
+                .putLong(term)
+                .put(entry)
+                .flip();
     }
 
-    private void answered(ProposalBatch batch, Stage sent, @Nullable ByteBuffer answer, @Nullable Throwable failure) {
-        if (answer == null) {
-            failed(batch, sent, hasLeft(failure) ? ProposalFailure.LEADERSHIP_LOST : ProposalFailure.NOT_LEADER);
-            return;
-        }
-        ProposalFailure told = ForwardedEntry.failure(answer);
-        if (told == null) {
-            open(batch, sent); // the log will hand it over, and nobody has more to tell
-        } else {
-            failed(batch, sent, told);
-        }
-    }
-
-    /** Whether a request may have arrived: certainly not only if the network says so. */
-    private static boolean hasLeft(@Nullable Throwable failure) {
+    private static boolean isUnreachable(@Nullable Throwable failure) {
         Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-        return !(cause instanceof PeerException e && e.reason() == PeerException.Reason.UNREACHABLE);
+        return cause instanceof PeerException e && e.reason() == PeerException.Reason.UNREACHABLE;
     }
 
-    private void failed(ProposalBatch batch, Stage sent, ProposalFailure failure) {
-        switch (failure) {
-            case NOT_LEADER, OVERLOADED -> {
-                var _ = batch.move(
-                        sent, Stage.HERE); // for the next tick: it keeps its place, so the queue fills meanwhile
-            }
-            case LEADERSHIP_LOST -> open(batch, sent);
-            case STOPPED -> batch.giveUp(sent, ApiError.STOPPED);
-        }
+    /** The batch stays in the congestion window until it is retried, which exerts backpressure on the queue. */
+    private static void markUnsent(ProposalBatch batch, State sent) {
+        var _ = batch.transition(sent, State.UNSENT);
     }
 
-    private static void open(ProposalBatch batch, Stage sent) {
-        if (batch.move(sent, new Stage(Kind.OPEN, sent.term()))) {
-            batch.release();
-        }
-    }
-
-    private static void giveUp(ProposalBatch batch, ApiError error) {
-        if (batch.finish(Stage.GIVEN_UP)) {
-            batch.fail(error);
-            batch.end();
+    private static void markInDoubt(ProposalBatch batch, State sent) {
+        if (batch.transition(sent, new State(Kind.IN_DOUBT, sent.term()))) {
+            batch.leaveWindow();
         }
     }
 
     /**
-     * Answers the writes that wait for too long. They may still be applied. An entry of which somebody will tell stays
-     * until then, so that a log that stands still is not filled further.
+     * Fails the writes that have timed out; they may still be applied. A batch that awaits a response stays in the
+     * congestion window, so that a stalled log receives no further entries.
      */
-    public void expire() {
-        long now = nanoClock.getAsLong();
-        for (ProposalBatch batch : entries.all()) {
-            if (now - batch.proposedNanos() > timeout.toNanos()) {
-                Stage stage = batch.stage();
-                ApiError error = reason(batch, stage);
-                switch (stage.kind()) {
-                    case HERE, OPEN -> batch.giveUp(stage, error);
+    void expire() {
+        long nowNanos = nanoTime.getAsLong();
+        for (ProposalBatch batch : proposals.batches()) {
+            if (nowNanos - batch.proposedNanos() > timeout.toNanos()) {
+                State state = batch.state();
+                ApiError error = timeoutError(batch, state);
+                switch (state.kind()) {
+                    case UNSENT, IN_DOUBT -> batch.abandon(state, error);
                     case SENT, APPLIED -> batch.fail(error);
-                    case GIVEN_UP -> {}
+                    case ABANDONED -> {}
                 }
             }
         }
     }
 
-    /** Why an entry is not applied yet, as far as this member can tell. */
-    private ApiError reason(ProposalBatch batch, Stage stage) {
+    /** Returns the error that names the likely cause, like etcd's {@code parseProposeCtxErr}. */
+    private ApiError timeoutError(ProposalBatch batch, State state) {
         ConsensusStatus status = consensus.status();
         MemberId leader = status.leader();
         if (leader == null || status.leading()) {
             return ApiError.TIMEOUT;
         }
-        if (isEarlier(stage, status.term())) {
+        if (isSentBefore(state, status.term())) {
             return ApiError.TIMEOUT_LEADER_FAILED;
         }
-        long connected = network.connectedSinceNanos(leader);
-        return connected == 0 || connected - batch.proposedNanos() > 0
+        long connectedNanos = network.connectedSinceNanos(leader);
+        return connectedNanos == 0 || connectedNanos - batch.proposedNanos() > 0
                 ? ApiError.TIMEOUT_CONNECTION_LOST
                 : ApiError.TIMEOUT;
     }
 
-    /** Nothing is applied here any more: whoever waits is told. */
-    public void close() {
+    /** Fails pending and future entries with {@link ApiError#STOPPED}. */
+    void close() {
         closed = true;
-        entries.all().forEach(batch -> giveUp(batch, ApiError.STOPPED));
+        proposals.batches().forEach(batch -> batch.abandon(ApiError.STOPPED));
+    }
+
+    /** One attempt to append an entry of this member to its own log. */
+    private record LocalProposal(ProposalBatch batch, State sent) implements Proposal {
+        @Override
+        public boolean isUrgent() {
+            return batch.isUrgent();
+        }
+
+        @Override
+        public void failed(ProposalFailure failure) {
+            switch (failure) {
+                case NOT_LEADER, OVERLOADED -> markUnsent(batch, sent);
+                case LEADERSHIP_LOST -> markInDoubt(batch, sent);
+                case STOPPED -> batch.abandon(sent, ApiError.STOPPED);
+            }
+        }
+    }
+
+    /** An entry that this member appends on behalf of another. */
+    record ForwardedProposal(boolean isUrgent, CompletableFuture<ByteBuffer> response) implements Proposal {
+        void onCommitted() {
+            respond(COMMITTED);
+        }
+
+        @Override
+        public void failed(ProposalFailure failure) {
+            respond(
+                    switch (failure) {
+                        case NOT_LEADER, OVERLOADED -> NOT_APPENDED;
+                        case LEADERSHIP_LOST, STOPPED -> OUTCOME_UNKNOWN;
+                    });
+        }
+
+        private void respond(byte outcome) {
+            response.complete(ByteBuffer.wrap(new byte[] {outcome}));
+        }
     }
 }

@@ -20,74 +20,81 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a linearizable read waits for, also while there is no leader. Called on the loops, each with its own reads.
- *
- * @param stopped whether this member cannot go on, as after its removal
- * @param timeout how long one read waits
- * @param late reads that have waited so long in vain
- * @param repeated barriers that failed, after which their reads tried again
- * @param capacity limits waiting reads, because those of cancelled calls no longer count against the request budget
+ * Delays a linearizable read until this member has applied every write that was acknowledged before it (Raft's
+ * ReadIndex). A failed barrier is retried until the timeout, so reads survive an election. Thread-safe; each call is
+ * made on the event loop that receives the callback.
  */
-public record ReadBarrier(
-        Consensus consensus,
-        TaskRunner tasks,
-        BooleanSupplier stopped,
-        Duration timeout,
-        LongAdder late,
-        LongAdder repeated,
-        Semaphore capacity) {
-    /** Between two tries: far shorter than an election. */
-    private static final long PAUSE_MILLIS = 50;
+public final class ReadBarrier {
+    private static final long RETRY_MILLIS = 50;
 
     /** Allows as many waiting reads as the request budget allows open calls. */
     private static final int HEAP_BYTES_PER_READ = 8 << 10;
 
-    public ReadBarrier(Consensus consensus, TaskRunner tasks, BooleanSupplier stopped, Duration timeout) {
-        int maxReads = Math.clamp(Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_READ, 1, Integer.MAX_VALUE);
-        this(consensus, tasks, stopped, timeout, new LongAdder(), new LongAdder(), new Semaphore(maxReads));
+    private final Consensus consensus;
+    private final TaskRunner tasks;
+    private final BooleanSupplier isStopped;
+    private final Duration requestTimeout;
+    private final LongAdder timeouts = new LongAdder();
+    private final LongAdder retries = new LongAdder();
+
+    /** Bounds the waiting reads, because those of cancelled calls no longer count against the request budget. */
+    private final Semaphore permits =
+            new Semaphore(Math.clamp(Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_READ, 1, Integer.MAX_VALUE));
+
+    public ReadBarrier(Consensus consensus, TaskRunner tasks, BooleanSupplier isStopped, Duration requestTimeout) {
+        this.consensus = consensus;
+        this.tasks = tasks;
+        this.isStopped = isStopped;
+        this.requestTimeout = requestTimeout;
     }
 
-    /** Calls back, on the loop, as {@code Node.afterReadBarrier} promises. */
-    public void await(Executor loop, Consumer<@Nullable ApiError> then) {
-        if (!capacity.tryAcquire()) {
-            then.accept(ApiError.TOO_MANY_REQUESTS);
+    /** Calls back with null once the barrier has passed, or with an error. The callback may run before this returns. */
+    public void await(Executor eventLoop, Consumer<@Nullable ApiError> callback) {
+        if (!permits.tryAcquire()) {
+            callback.accept(ApiError.TOO_MANY_REQUESTS);
             return;
         }
-        await(loop, timeout, error -> {
-            capacity.release();
-            then.accept(error);
+        await(eventLoop, requestTimeout, error -> {
+            permits.release();
+            callback.accept(error);
         });
     }
 
-    /** The same with another timeout, for callers that limit their number themselves. */
-    public void await(Executor loop, Duration limit, Consumer<@Nullable ApiError> then) {
-        await(loop, then, System.nanoTime() + limit.toNanos());
+    /** Waits with a custom timeout and without a permit; the caller must bound the number of its reads. */
+    public void await(Executor eventLoop, Duration timeout, Consumer<@Nullable ApiError> callback) {
+        attempt(eventLoop, callback, System.nanoTime() + timeout.toNanos());
     }
 
-    @SuppressWarnings("FutureReturnValueIgnored") // the callback is the whole reaction
-    private void await(Executor loop, Consumer<@Nullable ApiError> then, long endNanos) {
+    private void attempt(Executor eventLoop, Consumer<@Nullable ApiError> callback, long deadlineNanos) {
         CompletableFuture<Long> barrier =
-                consensus.readBarrier(Duration.ofNanos(Math.max(0, endNanos - System.nanoTime())));
+                consensus.readBarrier(Duration.ofNanos(Math.max(0, deadlineNanos - System.nanoTime())));
         if (barrier.isDone() && !barrier.isCompletedExceptionally()) {
-            then.accept(null);
+            callback.accept(null);
             return;
         }
-        barrier.whenComplete((index, failure) -> {
-            if (failure == null || isStopped(failure) || stopped.getAsBoolean()) {
-                loop.execute(() -> then.accept(failure == null ? null : ApiError.STOPPED));
-            } else if (endNanos - System.nanoTime() <= 0) {
-                late.increment();
-                loop.execute(() -> then.accept(ApiError.TIMEOUT));
+        var _ = barrier.whenComplete((_, failure) -> {
+            if (failure == null || isShutdown(failure) || isStopped.getAsBoolean()) {
+                eventLoop.execute(() -> callback.accept(failure == null ? null : ApiError.STOPPED));
+            } else if (deadlineNanos - System.nanoTime() <= 0) {
+                timeouts.increment();
+                eventLoop.execute(() -> callback.accept(ApiError.TIMEOUT));
             } else {
-                repeated.increment();
-                tasks.executeAfter(PAUSE_MILLIS, loop, () -> await(loop, then, endNanos));
+                retries.increment();
+                tasks.executeAfter(RETRY_MILLIS, eventLoop, () -> attempt(eventLoop, callback, deadlineNanos));
             }
         });
     }
 
-    private static boolean isStopped(Throwable failure) {
-        // A dependent stage wraps what the barrier failed with.
+    private static boolean isShutdown(Throwable failure) {
         Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
         return cause instanceof ConsensusException e && e.failure() == ProposalFailure.STOPPED;
+    }
+
+    public long timeoutCount() {
+        return timeouts.sum();
+    }
+
+    public long retryCount() {
+        return retries.sum();
     }
 }

@@ -5,6 +5,7 @@
 package dev.nightjar.server.node.proposal;
 
 import dev.nightjar.common.TaskRunner;
+import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.ApiError;
@@ -16,108 +17,134 @@ import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.peer.PeerQueries;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Gets lease renewals into the log by one of two routes, so that no single slow member holds them up. Thread-safe.
+ * Writes lease renewals to the Raft log by one of two routes, so that no single slow member delays them. Thread-safe.
  *
  * <ol>
- *   <li>The leader is asked to append them and responds when it has applied them. This bypasses the queues of clients'
- *       writes, and does not wait for this member's disk or apply thread.
+ *   <li>The leader is asked to append them and responds when it has applied them. This bypasses the write queues and
+ *       does not depend on this member's disk or apply thread.
  *   <li>If that fails or times out, they are proposed like any write and complete when this member has applied them.
- *       This does not wait for the leader's disk or apply thread, survives an election, and works with a leader of an
- *       earlier version.
+ *       This does not depend on the leader's disk or apply thread, survives an election, and works with an older
+ *       leader.
  * </ol>
  *
- * A peer's request is a list of lease ids and the response a list of their TTLs, 8 bytes each.
+ * <p>The peer request is a list of lease IDs and the response a list of their TTLs, 8 bytes each.
  */
 public final class RenewalRouter {
+    private static final Logger LOG = LoggerFactory.getLogger(RenewalRouter.class);
+
+    /** Small enough that applying one batch does not noticeably delay other writes. */
+    static final int MAX_BATCH_LEASES = 1000;
+
     private final Lessor lessor;
-    private final Supplier<ConsensusStatus> status;
-    private final LeaderProposals proposals;
+    private final Consensus consensus;
+    private final Proposer proposer;
     private final PeerQueries queries;
-    private final Consumer<PendingWrite> log;
     private final TaskRunner tasks;
     private final Duration timeout;
 
+    /** Records lease renewals in the Raft log. Confined to one event loop. */
+    @FunctionalInterface
+    public interface Renewals {
+        /** Calls back on the event loop when the renewal has been applied or has failed. */
+        void renew(long leaseId, Callback callback);
+
+        /** Receives the outcome of one renewal. */
+        @FunctionalInterface
+        interface Callback {
+            /**
+             * @param ttlSeconds the lease's TTL; 0 if the lease does not exist or there is an error
+             * @param error null on success
+             */
+            void done(long ttlSeconds, @Nullable ApiError error);
+        }
+    }
+
     /**
-     * @param log the second route
-     * @param timeout of the first route
+     * Creates the router and starts to serve the requests of other members.
+     *
+     * @param timeout the timeout of the first route
      */
     public RenewalRouter(
             Lessor lessor,
-            Supplier<ConsensusStatus> status,
-            LeaderProposals proposals,
+            Consensus consensus,
+            Proposer proposer,
             PeerQueries queries,
-            Consumer<PendingWrite> log,
             TaskRunner tasks,
             Duration timeout) {
-        this.tasks = tasks;
         this.lessor = lessor;
-        this.status = status;
-        this.proposals = proposals;
+        this.consensus = consensus;
+        this.proposer = proposer;
         this.queries = queries;
-        this.log = log;
+        this.tasks = tasks;
         this.timeout = timeout;
+        queries.serve(PeerQueries.Topic.RENEWALS, this::onPeerRequest);
     }
 
-    /** Creates the batchers for one event loop, whose streams should share them. */
-    public Renewals open(Executor loop) {
-        Renewals first = new RenewalBatcher((leases, then) -> askLeader(leases, loop, then), loop);
-        Renewals second = new RenewalBatcher((leases, then) -> log.accept(write(leases, loop, then)), loop);
-        return (lease, callback) -> first.renew(lease, (ttlSeconds, error) -> {
+    /** Creates the renewer for one event loop. All streams on that event loop should share it. */
+    public Renewals newRenewer(Executor eventLoop) {
+        Renewals direct = new Batcher((leases, callback) -> sendToLeader(leases, eventLoop, callback), eventLoop);
+        Renewals fallback =
+                new Batcher((leases, callback) -> proposer.submit(toWrite(leases, eventLoop, callback)), eventLoop);
+        return (leaseId, callback) -> direct.renew(leaseId, (ttlSeconds, error) -> {
             if (error == null) {
                 callback.done(ttlSeconds, null);
             } else {
-                second.renew(lease, callback);
+                fallback.renew(leaseId, callback);
             }
         });
     }
 
-    private static PendingWrite write(long[] leases, Executor loop, Consumer<Result> then) {
-        return PendingWrite.of(CommandType.LEASE_RENEW, new LeaseRenewals(leases, Lessor.NO_TIME).encode(), loop, then);
+    private static PendingWrite toWrite(long[] leases, Executor eventLoop, Consumer<Result> callback) {
+        return PendingWrite.of(
+                CommandType.LEASE_RENEW, new LeaseRenewals(leases, Lessor.NO_TIME).encode(), eventLoop, callback);
     }
 
-    private void askLeader(long[] leases, Executor loop, Consumer<Result> then) {
-        ConsensusStatus current = status.get();
-        MemberId leader = current.leader();
-        CompletableFuture<long[]> ttls = leader == null || current.leading()
+    private void sendToLeader(long[] leases, Executor eventLoop, Consumer<Result> callback) {
+        ConsensusStatus status = consensus.status();
+        MemberId leader = status.leader();
+        CompletableFuture<long[]> ttls = leader == null || status.leading()
                 ? append(leases)
                 : queries.ask(leader, PeerQueries.Topic.RENEWALS, encode(leases), timeout)
                         .thenApply(RenewalRouter::decode);
-        var _ = tasks.orTimeout(ttls, timeout)
-                .whenComplete((ttlSeconds, failure) -> loop.execute(() -> then.accept(
-                        failure == null && ttlSeconds.length == leases.length
-                                ? new Result.Renewed(ttlSeconds)
-                                : new Result.Failed(ApiError.NO_LEADER))));
+        var _ = tasks.orTimeout(ttls, timeout).whenComplete((ttlSeconds, failure) -> {
+            boolean renewed = failure == null && ttlSeconds.length == leases.length;
+            Result result = renewed ? new Result.Renewed(ttlSeconds) : new Result.Failed(ApiError.NO_LEADER);
+            eventLoop.execute(() -> callback.accept(result));
+        });
     }
 
-    /** Handles a peer's request. */
-    public CompletableFuture<ByteBuffer> handle(MemberId from, ByteBuffer request) {
+    private CompletableFuture<ByteBuffer> onPeerRequest(MemberId from, ByteBuffer request) {
         int count = request.remaining() / Long.BYTES;
-        if (count < 1 || count > RenewalBatcher.MAX_LEASES) {
+        if (count < 1 || count > MAX_BATCH_LEASES) {
             return CompletableFuture.failedFuture(
-                    new IllegalArgumentException("member " + from + " has sent " + count + " renewals"));
+                    new IllegalArgumentException("member " + from + " sent " + count + " renewals"));
         }
         long[] leases = decode(request);
         for (long id : leases) {
             Lease lease = lessor.find(id);
             if (lease != null) {
-                var _ = lessor.extend(lease); // spares the lease even if the log does not take the renewal now
+                var _ = lessor.extend(lease); // keeps the lease alive even if the append fails
             }
         }
         return append(leases).thenApply(RenewalRouter::encode);
     }
 
-    /** Completes with the TTLs once the renewals are applied here; fails if this member does not lead. */
+    /** Completes with the TTLs once the renewals are applied here; fails if this member is not the leader. */
     private CompletableFuture<long[]> append(long[] leases) {
         CompletableFuture<long[]> ttls = new CompletableFuture<>();
-        proposals.propose(lessor.leaderTerm(), List.of(write(leases, Runnable::run, result -> {
+        proposer.submitAsLeader(lessor.leaderTerm(), List.of(toWrite(leases, Runnable::run, result -> {
             if (result instanceof Result.Renewed(long[] ttlSeconds)) {
                 ttls.complete(ttlSeconds);
             } else {
@@ -139,21 +166,52 @@ public final class RenewalRouter {
         return numbers;
     }
 
-    /** Records lease renewals in the log. Used on one event loop. */
-    @FunctionalInterface
-    public interface Renewals {
+    /** Keeps one batch in flight; renewals that arrive meanwhile form the next. Confined to its event loop. */
+    static final class Batcher implements Renewals {
+        private final BiConsumer<long[], Consumer<Result>> sender;
+        private final Executor eventLoop;
+        private final ArrayDeque<Renewal> waiting = new ArrayDeque<>();
+        private boolean sending;
 
-        /** Calls back on the event loop when the renewal has been applied or has failed. */
-        void renew(long lease, Callback callback);
+        private record Renewal(long leaseId, Callback callback) {}
 
-        /** Receives the outcome of one renewal. */
-        @FunctionalInterface
-        interface Callback {
-            /**
-             * @param ttlSeconds the lease's TTL; 0 if it did not exist, or if there is an error
-             * @param error null on success
-             */
-            void done(long ttlSeconds, @Nullable ApiError error);
+        /** @param sender calls back on the event loop with {@link Result.Renewed} or {@link Result.Failed} */
+        Batcher(BiConsumer<long[], Consumer<Result>> sender, Executor eventLoop) {
+            this.sender = sender;
+            this.eventLoop = eventLoop;
+        }
+
+        @Override
+        public void renew(long leaseId, Callback callback) {
+            waiting.add(new Renewal(leaseId, callback));
+            if (!sending) {
+                sending = true;
+                eventLoop.execute(this::send);
+            }
+        }
+
+        private void send() {
+            List<Renewal> batch = new ArrayList<>();
+            while (batch.size() < MAX_BATCH_LEASES && !waiting.isEmpty()) {
+                batch.add(waiting.remove());
+            }
+            sender.accept(batch.stream().mapToLong(Renewal::leaseId).toArray(), result -> complete(batch, result));
+        }
+
+        private void complete(List<Renewal> batch, Result result) {
+            sending = !waiting.isEmpty();
+            if (sending) {
+                eventLoop.execute(this::send);
+            }
+            ApiError error = result instanceof Result.Failed failed ? failed.error() : null;
+            for (int i = 0; i < batch.size(); i++) {
+                try {
+                    long ttlSeconds = error == null ? ((Result.Renewed) result).ttlSeconds()[i] : 0;
+                    batch.get(i).callback().done(ttlSeconds, error);
+                } catch (RuntimeException e) {
+                    LOG.atError().setCause(e).log("failed to respond to a lease renewal");
+                }
+            }
         }
     }
 }

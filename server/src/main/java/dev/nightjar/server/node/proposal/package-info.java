@@ -2,6 +2,13 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** TODO describe dev.nightjar.server.node.proposal */
+/**
+ * The path of a write into the Raft log and of its result back to the caller, and the barrier for linearizable reads.
+ * This corresponds to {@code processInternalRaftRequest} and {@code linearizableReadLoop} in etcd's
+ * {@code v3_server.go}.
+ *
+ * <p>Start at {@link dev.nightjar.server.node.proposal.Proposer}. Lease renewals and expiries take shortcuts, see
+ * {@link dev.nightjar.server.node.proposal.RenewalRouter} and {@link dev.nightjar.server.node.proposal.LeaseExpirer}.
+ */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.node.proposal;

@@ -32,7 +32,7 @@ final class DataDirectoryTest {
     }
 
     @Test
-    void a_new_directory_gets_the_identity_and_keeps_it() throws Exception {
+    void new_directory_records_the_identity_and_keeps_it() throws Exception {
         try (DataDirectory created = DataDirectory.open(root(), null, FIRST)) {
             assertThat(created.identity()).isEqualTo(FIRST);
         }
@@ -43,7 +43,7 @@ final class DataDirectoryTest {
     }
 
     @Test
-    void a_directory_in_use_is_refused_until_it_is_given_free() throws Exception {
+    void locked_directory_is_rejected_until_it_is_closed() throws Exception {
         try (DataDirectory used = DataDirectory.open(root(), null, FIRST)) {
             assertThat(used.wal()).isEqualTo(root().resolve("wal"));
             refused("is used by another server in this process");
@@ -52,7 +52,7 @@ final class DataDirectoryTest {
     }
 
     @Test
-    void what_belongs_to_others_is_named_and_not_touched() throws IOException {
+    void foreign_files_are_reported_and_left_unchanged() throws IOException {
         Files.createDirectory(root());
         Files.writeString(root().resolve("thesis.txt"), "years of work");
         refused("is not empty and not Nightjar's", "thesis.txt");
@@ -62,13 +62,13 @@ final class DataDirectoryTest {
     }
 
     @Test
-    void what_a_restore_left_that_was_cut_off_is_told_apart() throws IOException {
+    void interrupted_restore_is_recognized() throws IOException {
         Files.createDirectories(root().resolve("store"));
-        refused("is not complete: a restore into it was cut off", "Remove it");
+        refused("is incomplete: a restore into it was interrupted", "Remove it");
     }
 
     @Test
-    void of_many_foreign_files_only_some_are_named() throws IOException {
+    void error_lists_only_the_first_foreign_files() throws IOException {
         Files.createDirectory(root());
         for (int i = 10; i < 30; i++) {
             Files.createFile(root().resolve("page" + i));
@@ -77,19 +77,19 @@ final class DataDirectoryTest {
     }
 
     @Test
-    void an_etcd_servers_directory_is_recognised() throws IOException {
+    void etcd_data_directory_is_recognized() throws IOException {
         Files.createDirectories(root().resolve("member"));
         refused("belongs to an etcd server", "nightjar snapshot restore " + root().resolve("member/snap/db"));
     }
 
     @Test
-    void the_root_of_a_fresh_volume_is_taken() throws Exception {
+    void root_of_a_fresh_volume_is_accepted() throws Exception {
         Files.createDirectories(root().resolve("lost+found"));
         DataDirectory.open(root(), null, FIRST).close();
     }
 
     @Test
-    void a_form_of_a_later_version_is_refused_and_the_directory_left_free() throws Exception {
+    void newer_format_is_rejected_and_the_lock_released() throws Exception {
         DataDirectory.open(root(), null, FIRST).close();
         String text = Files.readString(root().resolve("format"));
         Files.writeString(root().resolve("format"), text.replace("nightjar 1", "nightjar 2"));
@@ -99,7 +99,7 @@ final class DataDirectoryTest {
     }
 
     @Test
-    void a_start_that_was_cut_off_before_the_format_was_written_is_made_good() throws Exception {
+    void recovers_from_a_crash_before_the_format_file_was_written() throws Exception {
         Files.createDirectory(root());
         Files.writeString(root().resolve("format.tmp"), "nightj");
         Files.createFile(root().resolve("LOCK"));
@@ -109,7 +109,7 @@ final class DataDirectoryTest {
     }
 
     @Test
-    void a_file_in_the_way_is_told() throws IOException {
+    void regular_file_in_place_of_the_directory_is_rejected() throws IOException {
         Files.createFile(root());
         refused("cannot use the data directory", root().toString());
     }

@@ -7,8 +7,6 @@ package dev.nightjar.server.node.datadir;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.apply.CommandType;
-import dev.nightjar.core.apply.Result;
-import dev.nightjar.server.node.proposal.PendingWrite;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,109 +32,109 @@ class DiskReserveTest {
     }
 
     private DiskReserve open() throws IOException {
-        return DiskReserve.of(directory.resolve("reserve"), () -> usable);
+        return new DiskReserve(directory.resolve("reserve"), () -> usable, () -> Long.MAX_VALUE);
     }
 
     private long held() throws IOException {
         return Files.size(directory.resolve("reserve"));
     }
 
-    private static PendingWrite write(CommandType type) {
-        PendingWrite write = new PendingWrite(type, new byte[0], Runnable::run) {
-            @Override
-            protected void complete(Result result) {}
-        };
-        write.submitted(System.nanoTime());
-        return write;
+    private record Write(CommandType type, long submittedNanos) {}
+
+    private static Write write(CommandType type) {
+        return new Write(type, System.nanoTime());
+    }
+
+    private boolean rejects(Write write) {
+        return reserve.shouldReject(write.type(), write.submittedNanos());
     }
 
     @Test
-    void is_put_by_when_there_is_room_and_grows_and_shrinks_with_what_packing_needs() throws IOException {
+    void reserve_grows_and_shrinks_with_the_space_needed_for_merges() throws IOException {
         reserve.refill(1 << 20);
-        assertThat(held()).isEqualTo(DiskReserve.BYTES + (1 << 20));
+        assertThat(held()).isEqualTo(DiskReserve.BASE_BYTES + (1 << 20));
         reserve.refill(0);
-        assertThat(held()).isEqualTo(DiskReserve.BYTES);
-        assertThat(reserve.isTouched()).isFalse();
-        assertThat(reserve.refuses(write(CommandType.PUT))).isFalse();
+        assertThat(held()).isEqualTo(DiskReserve.BASE_BYTES);
+        assertThat(reserve.isInUse()).isFalse();
+        assertThat(rejects(write(CommandType.PUT))).isFalse();
     }
 
     @Test
-    void another_failure_than_a_full_disk_is_not_its_business() throws IOException {
+    void failures_other_than_a_full_disk_are_not_handled() throws IOException {
         reserve.refill(0);
-        assertThat(reserve.makeRoom(new IOException("Input/output error"))).isFalse();
+        assertThat(reserve.reclaimSpace(new IOException("Input/output error"))).isFalse();
         assertThat(reserve.lend(new IOException("Input/output error"))).isFalse();
-        assertThat(reserve.isTouched()).isFalse();
+        assertThat(reserve.isInUse()).isFalse();
         usable = 0;
-        assertThat(reserve.makeRoom(new IOException("some words for it in another language")))
-                .isTrue();
+        assertThat(reserve.reclaimSpace(new IOException("a localized message"))).isTrue();
     }
 
     @Test
-    void a_write_that_does_not_fit_gets_a_piece_and_what_waits_to_add_data_is_refused() throws IOException {
+    void failed_write_releases_one_step_and_queued_additions_are_rejected() throws IOException {
         reserve.refill(0);
-        PendingWrite put = write(CommandType.PUT);
-        PendingWrite txn = write(CommandType.TXN);
-        PendingWrite delete = write(CommandType.DELETE_RANGE);
-        assertThat(reserve.makeRoom(full)).isTrue();
-        assertThat(held()).isEqualTo(DiskReserve.BYTES - DiskReserve.STEP_BYTES);
-        assertThat(reserve.isTouched()).isTrue();
-        assertThat(reserve.refuses(put)).isTrue();
-        assertThat(reserve.refuses(txn)).isTrue();
-        assertThat(reserve.refuses(delete)).isFalse();
-        assertThat(reserve.refuses(write(CommandType.TXN)))
-                .as("one that only deletes, else it had been refused before")
+        Write put = write(CommandType.PUT);
+        Write txn = write(CommandType.TXN);
+        Write delete = write(CommandType.DELETE_RANGE);
+        assertThat(reserve.reclaimSpace(full)).isTrue();
+        assertThat(held()).isEqualTo(DiskReserve.BASE_BYTES - DiskReserve.STEP_BYTES);
+        assertThat(reserve.isInUse()).isTrue();
+        assertThat(rejects(put)).isTrue();
+        assertThat(rejects(txn)).isTrue();
+        assertThat(rejects(delete)).isFalse();
+        assertThat(rejects(write(CommandType.TXN)))
+                .as("admitted after the disk filled, so it only deletes")
                 .isFalse();
     }
 
     @Test
-    void when_it_is_low_only_what_helps_is_taken() throws IOException {
+    void low_reserve_admits_only_compactions_and_cluster_commands() throws IOException {
         reserve.refill(0);
-        assertThat(reserve.makeRoom(full)).isTrue();
+        assertThat(reserve.reclaimSpace(full)).isTrue();
         assertThat(reserve.lend(full)).isTrue();
         assertThat(held()).isEqualTo(DiskReserve.LOW_BYTES);
-        assertThat(reserve.refuses(write(CommandType.DELETE_RANGE))).isFalse();
-        assertThat(reserve.makeRoom(full)).isTrue();
-        assertThat(reserve.refuses(write(CommandType.DELETE_RANGE))).isTrue();
-        assertThat(reserve.refuses(write(CommandType.TXN))).isTrue();
-        assertThat(reserve.refuses(write(CommandType.COMPACTION))).isFalse();
-        assertThat(reserve.refuses(write(CommandType.ALARM))).isFalse();
-        assertThat(reserve.refuses(write(CommandType.MEMBER_SET))).isFalse();
-        assertThat(reserve.lend(full)).as("the last is not lent").isFalse();
+        assertThat(rejects(write(CommandType.DELETE_RANGE))).isFalse();
+        assertThat(reserve.reclaimSpace(full)).isTrue();
+        assertThat(rejects(write(CommandType.DELETE_RANGE))).isTrue();
+        assertThat(rejects(write(CommandType.TXN))).isTrue();
+        assertThat(rejects(write(CommandType.COMPACTION))).isFalse();
+        assertThat(rejects(write(CommandType.ALARM))).isFalse();
+        assertThat(rejects(write(CommandType.MEMBER_SET))).isFalse();
+        assertThat(reserve.lend(full)).as("the low-water mark is never lent").isFalse();
     }
 
     @Test
-    void with_nothing_left_a_write_waits_until_the_member_ends() throws Exception {
-        assertThat(reserve.makeRoom(full)).as("waited, and tries again").isTrue();
+    void empty_reserve_blocks_writers_until_it_is_closed() throws Exception {
+        assertThat(reserve.reclaimSpace(full)).as("retries after waiting").isTrue();
         Thread writer = Thread.ofPlatform().start(() -> {
-            while (reserve.makeRoom(full)) {
+            while (reserve.reclaimSpace(full)) {
                 Thread.onSpinWait();
             }
         });
         reserve.close();
         writer.join();
-        assertThat(reserve.makeRoom(full)).isFalse();
+        assertThat(reserve.reclaimSpace(full)).isFalse();
     }
 
     @Test
-    void is_filled_anew_as_far_as_there_is_room_and_data_is_taken_when_there_is_enough() throws IOException {
+    void reserve_is_refilled_as_space_allows_and_released_with_a_margin() throws IOException {
         reserve.refill(0);
-        assertThat(reserve.makeRoom(full)).isTrue();
+        assertThat(reserve.reclaimSpace(full)).isTrue();
         assertThat(reserve.lend(full)).isTrue();
-        usable = DiskReserve.LEFT_BYTES + 1000;
+        usable = DiskReserve.HEADROOM_BYTES + 1000;
         reserve.refill(0);
         assertThat(held()).isEqualTo(DiskReserve.LOW_BYTES + 1000);
-        assertThat(reserve.isTouched()).isTrue();
-        assertThat(open().isTouched()).as("also after a restart").isTrue();
-        usable = DiskReserve.BYTES - held() + DiskReserve.MARGIN_BYTES;
+        assertThat(reserve.isInUse()).isTrue();
+        assertThat(open().isInUse()).as("after a restart").isTrue();
+        usable = DiskReserve.BASE_BYTES - held() + DiskReserve.MARGIN_BYTES;
         reserve.refill(0);
-        assertThat(held()).isEqualTo(DiskReserve.BYTES);
+        assertThat(held()).isEqualTo(DiskReserve.BASE_BYTES);
         reserve.refill(0);
-        assertThat(reserve.isTouched()).isFalse();
+        assertThat(reserve.isInUse()).isFalse();
     }
 
     @Test
-    void a_member_that_starts_on_a_disk_without_room_takes_no_data() throws IOException {
-        usable = DiskReserve.BYTES;
-        assertThat(open().isTouched()).isTrue();
+    void reserve_is_in_use_after_a_start_on_a_full_disk() throws IOException {
+        usable = DiskReserve.BASE_BYTES;
+        assertThat(open().isInUse()).isTrue();
     }
 }

@@ -68,7 +68,7 @@ final class IdentityCheckTest {
         store.close();
     }
 
-    /** Starts a member on the data directory of that name. */
+    /** Starts a member on the data directory with the given name. */
     private Peer start(MemberId id, String name, boolean upgraded) throws IOException {
         PeerLedger ledger = PeerLedger.open(
                 FileSystem.real(), Files.createDirectories(directory.resolve(name)), name.hashCode(), upgraded);
@@ -105,7 +105,7 @@ final class IdentityCheckTest {
     }
 
     @Test
-    void a_peer_that_only_heard_of_a_member_detects_its_wipe_after_a_restart() throws Exception {
+    void wipe_is_detected_by_a_restarted_peer_that_recorded_the_member_indirectly() throws Exception {
         Peer a = start(A, "a").joined();
         dial(start(B, "b"), a);
         dial(start(C, "c"), a);
@@ -132,7 +132,7 @@ final class IdentityCheckTest {
     }
 
     @Test
-    void a_new_peer_that_met_only_the_wiped_member_accepts_the_real_one() throws Exception {
+    void new_peer_that_recorded_only_the_wiped_member_accepts_the_original() throws Exception {
         Peer real = start(B, "b").joined();
         Peer fresh = start(C, "c");
         dial(fresh, start(B, "wiped"));
@@ -171,8 +171,7 @@ final class IdentityCheckTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void of_two_members_with_different_entries_in_one_term_the_one_without_its_own_leader_stops(
-            boolean followsOtherBranch) throws Exception {
+    void forked_history_stops_the_member_without_a_leader_of_its_own(boolean followsOtherBranch) throws Exception {
         Peer a = start(A, "a");
         ledgers.getLast().termStarted(new PeerHello.TermStart(2, 3, 111));
         Peer c = start(C, "c");
@@ -205,7 +204,7 @@ final class IdentityCheckTest {
     }
 
     @Test
-    void a_malformed_hello_is_refused() throws Exception {
+    void malformed_hello_is_rejected() throws Exception {
         IdentityCheck check = start(A, "a").check;
         for (int bytes : List.of(3, 20)) {
             assertThatThrownBy(() ->

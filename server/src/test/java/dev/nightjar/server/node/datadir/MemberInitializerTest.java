@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class MemberInitializerTest {
     private static final Identity SELF = new Identity(7, new MemberId(1));
 
-    /** Alone, so that it can lead without a network. */
+    /** A single member, which can become leader without a network. */
     private static final List<Member> MEMBERS = List.of(
             Member.newBuilder().setID(1).setName("a").addPeerURLs("http://a:1").build());
 
@@ -59,6 +59,7 @@ final class MemberInitializerTest {
                                 CompactionSettings.DEFAULT),
                         loops.all(),
                         PeerNetwork.none(),
+                        MemberDisk.REAL,
                         NodeObservers.NONE)) {
             assertThat(node.identity()).isEqualTo(SELF);
             assertThat(node.members().all()).containsAll(MEMBERS);
@@ -68,7 +69,7 @@ final class MemberInitializerTest {
     }
 
     @Test
-    void a_member_knows_all_members_before_there_is_a_leader() throws Exception {
+    void bootstrapped_member_has_the_member_list_before_the_first_election() throws Exception {
         new MemberInitializer(root(), null, SELF, MEMBERS).bootstrap();
 
         assertThat(root().resolve(DataDirectory.FOUNDING)).doesNotExist();
@@ -80,7 +81,7 @@ final class MemberInitializerTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void one_that_was_cut_off_begins_again(boolean logElsewhere) throws Exception {
+    void interrupted_bootstrap_starts_over(boolean logElsewhere) throws Exception {
         Path log = logElsewhere ? directory.resolve("log") : null;
         new MemberInitializer(root(), log, new Identity(5, new MemberId(5)), MEMBERS).bootstrap();
         Files.delete(root().resolve(DataDirectory.FORMAT_FILE));
@@ -92,7 +93,7 @@ final class MemberInitializerTest {
     }
 
     @Test
-    void one_of_several_goes_on_alone_when_it_is_forced_to() throws Exception {
+    void force_new_cluster_removes_the_other_members() throws Exception {
         List<Member> two = List.of(
                 MEMBERS.getFirst(),
                 Member.newBuilder()
@@ -109,11 +110,11 @@ final class MemberInitializerTest {
     }
 
     @Test
-    void what_a_restore_left_is_not_taken_for_a_new_member() throws Exception {
+    void bootstrap_rejects_an_interrupted_restore() throws Exception {
         Files.createDirectories(root().resolve("store"));
         assertThatThrownBy(() -> new MemberInitializer(root(), null, SELF, MEMBERS).bootstrap())
                 .isInstanceOf(UnusableFilesException.class)
-                .hasMessageContaining("a restore into it was cut off");
+                .hasMessageContaining("a restore into it was interrupted");
         assertThat(root().resolve(DataDirectory.FOUNDING)).doesNotExist();
     }
 }

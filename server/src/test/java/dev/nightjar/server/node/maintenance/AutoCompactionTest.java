@@ -11,6 +11,7 @@ import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.server.node.maintenance.CompactionSettings.Mode;
+import dev.nightjar.server.node.proposal.ManualProposer;
 import dev.nightjar.server.node.proposal.ManualSchedule;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import java.time.Duration;
@@ -43,11 +44,11 @@ class AutoCompactionTest {
     private void apply(PendingWrite write) {
         try {
             compactions.add(nowMillis / 60_000 + "m: "
-                    + CompactionRequest.parseFrom(write.body()).getRevision());
+                    + CompactionRequest.parseFrom(ManualProposer.body(write)).getRevision());
         } catch (InvalidProtocolBufferException e) {
             throw new AssertionError(e);
         }
-        write.finish(outcome == null ? new Result.Compacted(revision) : new Result.Failed(outcome));
+        ManualProposer.finish(write, outcome == null ? new Result.Compacted(revision) : new Result.Failed(outcome));
     }
 
     private void startPeriodic(Duration retention) {
@@ -55,8 +56,8 @@ class AutoCompactionTest {
     }
 
     /**
-     * Lets time pass; the revision is ten times the minute since the start. What a compaction finds is one sample older
-     * than the retention, as it comes right before the next sample is taken.
+     * Advances the clock; the revision grows by ten per minute. A compaction runs just before the next sample, so it
+     * uses a revision that is one sample older than the retention.
      */
     private void pass(Duration time) {
         for (long end = nowMillis + time.toMillis(); nowMillis < end; ) {
@@ -67,13 +68,13 @@ class AutoCompactionTest {
     }
 
     @Test
-    void nothing_is_compacted_without_a_retention() {
+    void zero_retention_disables_compaction() {
         start(Mode.PERIODIC, 0);
         assertThat(schedule.nextMillis()).isEqualTo(-1);
     }
 
     @Test
-    void a_short_retention_is_also_the_time_between_compactions() {
+    void short_retention_is_also_the_compaction_interval() {
         startPeriodic(Duration.ofMinutes(10));
         pass(Duration.ofMinutes(9));
         assertThat(compactions).isEmpty();
@@ -82,7 +83,7 @@ class AutoCompactionTest {
     }
 
     @Test
-    void with_a_long_retention_compaction_begins_after_it_and_then_comes_every_hour() {
+    void long_retention_delays_the_first_compaction_and_then_compacts_hourly() {
         startPeriodic(Duration.ofHours(5));
         pass(Duration.ofMinutes(299));
         assertThat(compactions).isEmpty();
@@ -91,7 +92,7 @@ class AutoCompactionTest {
     }
 
     @Test
-    void a_revision_that_has_not_moved_is_not_compacted_again() {
+    void unchanged_revision_is_not_compacted_again() {
         startPeriodic(Duration.ofMinutes(10));
         for (int i = 0; i < 40; i++) {
             nowMillis += 60_000;
@@ -104,7 +105,7 @@ class AutoCompactionTest {
     }
 
     @Test
-    void a_compaction_that_failed_is_tried_again_after_a_tenth_of_the_interval() {
+    void failed_compaction_is_retried_after_a_tenth_of_the_interval() {
         startPeriodic(Duration.ofMinutes(10));
         outcome = ApiError.TIMEOUT;
         pass(Duration.ofMinutes(12));
@@ -115,7 +116,7 @@ class AutoCompactionTest {
     }
 
     @Test
-    void only_the_leader_compacts_but_the_others_take_note() {
+    void followers_sample_revisions_but_only_the_leader_compacts() {
         leads = false;
         startPeriodic(Duration.ofMinutes(10));
         pass(Duration.ofMinutes(34));
@@ -126,10 +127,10 @@ class AutoCompactionTest {
     }
 
     @Test
-    void by_revision_it_compacts_every_five_minutes_to_what_is_beyond_the_retention() {
+    void revision_mode_compacts_every_five_minutes() {
         start(Mode.REVISION, 100);
         pass(Duration.ofMinutes(10));
-        // At ten minutes the revision is 101, so one is beyond.
+        // After ten minutes the revision is 101, which exceeds the retention by one.
         assertThat(compactions).containsExactly("10m: 1");
         outcome = ApiError.NO_LEADER;
         pass(Duration.ofMinutes(5));
@@ -147,7 +148,7 @@ class AutoCompactionTest {
     }
 
     @Test
-    void a_retention_of_nanoseconds_does_not_keep_the_ticker_busy() {
+    void tiny_retention_does_not_saturate_the_ticker() {
         startPeriodic(Duration.ofNanos(1));
         assertThat(schedule.nextMillis()).isEqualTo(1);
     }

@@ -21,59 +21,59 @@ final class SnapshotTriggerTest {
     });
 
     @Test
-    void a_snapshot_is_taken_after_that_many_entries_from_the_newest_one() {
-        trigger.applied(139, 1);
+    void snapshot_is_taken_after_the_entry_interval() {
+        trigger.onApplied(139, 1);
         assertThat(asked).isEmpty();
-        trigger.applied(140, 1);
+        trigger.onApplied(140, 1);
         assertThat(asked).hasSize(1);
     }
 
     @Test
-    void a_snapshot_is_taken_after_that_many_bytes_too() {
-        trigger.applied(41, SnapshotTrigger.BYTES - 1);
+    void snapshot_is_taken_after_the_byte_interval() {
+        trigger.onApplied(41, SnapshotTrigger.INTERVAL_BYTES - 1);
         assertThat(asked).isEmpty();
-        trigger.applied(42, 1);
+        trigger.onApplied(42, 1);
         assertThat(asked).hasSize(1);
         asked.getFirst().complete(42L);
-        trigger.applied(43, SnapshotTrigger.BYTES - 1);
+        trigger.onApplied(43, SnapshotTrigger.INTERVAL_BYTES - 1);
         assertThat(asked).hasSize(1);
     }
 
     @Test
-    void one_at_a_time() {
-        trigger.applied(140, 1);
-        trigger.applied(300, 1);
+    void snapshots_do_not_overlap() {
+        trigger.onApplied(140, 1);
+        trigger.onApplied(300, 1);
         assertThat(asked).hasSize(1);
         asked.getFirst().complete(140L);
-        trigger.applied(301, 1);
+        trigger.onApplied(301, 1);
         assertThat(asked).hasSize(2);
     }
 
     @Test
-    void after_a_failure_it_is_tried_again_when_the_next_one_is_due() {
-        trigger.applied(140, 1);
+    void failed_snapshot_is_retried_after_the_next_interval() {
+        trigger.onApplied(140, 1);
         asked.getFirst().completeExceptionally(new IllegalStateException("disk full"));
-        trigger.applied(239, 1);
+        trigger.onApplied(239, 1);
         assertThat(asked).hasSize(1);
-        trigger.applied(240, 1);
+        trigger.onApplied(240, 1);
         assertThat(asked).hasSize(2);
     }
 
     @Test
-    void while_a_member_lacks_what_the_last_one_holds_there_is_no_other() {
+    void snapshot_is_deferred_up_to_a_limit_while_a_follower_needs_the_log() {
         logNeeded = true;
-        trigger.applied(140, 1);
-        trigger.applied(500, SnapshotTrigger.BYTES);
+        trigger.onApplied(140, 1);
+        trigger.onApplied(500, SnapshotTrigger.INTERVAL_BYTES);
         assertThat(asked).isEmpty();
         logNeeded = false;
-        trigger.applied(501, 1);
+        trigger.onApplied(501, 1);
         assertThat(asked).hasSize(1);
         asked.getFirst().complete(501L);
 
         logNeeded = true;
-        trigger.applied(700, SnapshotTrigger.MOST_BYTES - 1);
+        trigger.onApplied(700, SnapshotTrigger.MAX_INTERVAL_BYTES - 1);
         assertThat(asked).hasSize(1);
-        trigger.applied(701, 1);
-        assertThat(asked).as("the log does not grow for ever").hasSize(2);
+        trigger.onApplied(701, 1);
+        assertThat(asked).as("the deferral is bounded").hasSize(2);
     }
 }

@@ -96,7 +96,7 @@ final class StoreMaintenanceTest {
     }
 
     @Test
-    void a_compaction_goes_on_in_steps_until_all_is_done() {
+    void compaction_runs_to_completion() {
         for (int i = 0; i < 2000; i++) {
             put("k" + i % 1000);
         }
@@ -110,7 +110,7 @@ final class StoreMaintenanceTest {
     }
 
     @Test
-    void disk_space_comes_back_after_a_compaction() throws IOException {
+    void compaction_reclaims_disk_space() throws IOException {
         reopenWithSmallSegments();
         for (int i = 0; i < 2000; i++) {
             put("k" + i % 10);
@@ -124,7 +124,7 @@ final class StoreMaintenanceTest {
     }
 
     @Test
-    void asking_again_while_one_runs_starts_no_second_one() {
+    void concurrent_requests_share_one_compaction() {
         put("a");
         put("a");
         compact(2);
@@ -137,7 +137,7 @@ final class StoreMaintenanceTest {
     }
 
     @Test
-    void the_store_is_synced_every_few_seconds_and_its_failure_told() throws IOException {
+    void store_is_synced_periodically_and_a_failure_is_reported() throws IOException {
         put("a");
         schedule.advance(4999);
         close();
@@ -147,7 +147,7 @@ final class StoreMaintenanceTest {
     }
 
     @Test
-    void an_image_is_written_each_second_while_much_is_new_and_rests_after_one_that_took_long() throws IOException {
+    void index_snapshot_is_saved_when_due_and_backs_off_after_a_slow_one() throws IOException {
         reopenWithSmallSegments();
         maintenance.start();
         schedule.advance(0);
@@ -161,7 +161,7 @@ final class StoreMaintenanceTest {
 
         putUntilImageIsDue();
         schedule.advance(1000);
-        assertThat(store.compaction().isImageDue()).as("while it rests").isTrue();
+        assertThat(store.compaction().isImageDue()).as("during the backoff").isTrue();
         nanos += 1_500_000_000;
         schedule.advance(1100);
         assertThat(store.compaction().isImageDue()).isFalse();
@@ -188,7 +188,7 @@ final class StoreMaintenanceTest {
     }
 
     @Test
-    void whoever_waits_for_a_compaction_is_told_once_it_is_carried_out() {
+    void waiters_complete_when_the_compaction_has_finished() {
         overwriteMany();
         compact(2000);
         maintenance.scheduleCompaction();
@@ -206,7 +206,7 @@ final class StoreMaintenanceTest {
     }
 
     @Test
-    void whoever_waits_when_the_member_ends_is_told_so() {
+    void close_fails_current_and_future_waiters() {
         overwriteMany();
         compact(2000);
         maintenance.scheduleCompaction();
@@ -222,7 +222,7 @@ final class StoreMaintenanceTest {
     }
 
     @Test
-    void whoever_waits_when_calls_are_to_end_is_told_so_and_the_compaction_goes_on() {
+    void failing_the_waiters_does_not_stop_the_compaction() {
         overwriteMany();
         compact(2000);
         maintenance.scheduleCompaction();
@@ -237,7 +237,7 @@ final class StoreMaintenanceTest {
     }
 
     @Test
-    void only_so_many_wait_and_who_leaves_makes_room() {
+    void waiters_are_bounded_and_cancelling_releases_one() {
         List<PhysicalCompaction> places = new ArrayList<>();
         for (int i = 0; i < StoreMaintenance.MAX_COMPACTION_WAITERS; i++) {
             places.add(Objects.requireNonNull(maintenance.newCompactionWaiter(Runnable::run)));
@@ -248,7 +248,7 @@ final class StoreMaintenanceTest {
         schedule.advance(0);
         assertThat(maintenance.newCompactionWaiter(Runnable::run)).isNotNull();
         assertThat(maintenance.newCompactionWaiter(Runnable::run)).isNull();
-        places.get(1).await(5, error -> failures.add(new AssertionError("told though it left")));
+        places.get(1).await(5, error -> failures.add(new AssertionError("called back after cancellation")));
         schedule.advance(0);
         places.get(1).leave();
         schedule.advance(0);
@@ -262,7 +262,7 @@ final class StoreMaintenanceTest {
     }
 
     @Test
-    void a_compaction_goes_in_steps_and_pauses_as_asked() {
+    void batch_limit_and_sleep_interval_are_honored() {
         maintenance = maintenance(settings(Duration.ofMillis(50), Throttle.DEFAULT_MAX_DELAY), () -> nanos);
         for (int i = 0; i < 2000; i++) {
             put("k" + i % 1000);
@@ -311,7 +311,7 @@ final class StoreMaintenanceTest {
     }
 
     @Test
-    void all_disk_space_comes_back_when_asked_for_also_what_lies_in_the_newest_file() throws IOException {
+    void merge_all_reclaims_the_active_segment_only_once_it_is_sealed() throws IOException {
         for (int i = 0; i < 2000; i++) {
             put("k" + i);
         }
@@ -323,22 +323,22 @@ final class StoreMaintenanceTest {
         schedule.advance(1000);
         long before = store.sizeBytes();
         List<String> told = new ArrayList<>();
-        maintenance.mergeAll(problem -> told.add("packed " + (problem == null)));
+        maintenance.mergeAll(problem -> told.add("merged " + (problem == null)));
         schedule.advance(1000);
-        assertThat(told).containsExactly("packed true");
+        assertThat(told).containsExactly("merged true");
         assertThat(store.sizeBytes()).isEqualTo(before);
         store.cut();
         store.sync();
-        maintenance.mergeAll(problem -> told.add("packed " + (problem == null)));
+        maintenance.mergeAll(problem -> told.add("merged " + (problem == null)));
         maintenance.mergeAll(problem -> told.add("again " + (problem == null)));
         schedule.advance(1000);
-        assertThat(told).containsExactly("packed true", "packed true", "again true");
+        assertThat(told).containsExactly("merged true", "merged true", "again true");
         assertThat(store.sizeBytes()).isLessThan(before * 9 / 10);
         assertThat(failures).isEmpty();
     }
 
     @Test
-    void only_so_many_ask_for_disk_space_at_a_time() {
+    void merge_waiters_are_bounded() {
         overwriteMany();
         compact(2000);
         maintenance.scheduleCompaction();

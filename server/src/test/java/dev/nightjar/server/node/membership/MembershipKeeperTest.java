@@ -24,9 +24,9 @@ final class MembershipKeeperTest {
     @TempDir
     Path directory;
 
-    /** A member of an older version records a removal without asking the leader. */
+    /** An older member records a removal without going through the leader. */
     @Test
-    void a_leader_that_is_recorded_as_removed_hands_over_and_leaves_the_configuration() throws Exception {
+    void leader_recorded_as_removed_transfers_leadership_and_leaves_the_configuration() throws Exception {
         try (ThreeMembers cluster = new ThreeMembers(directory)) {
             MemberId removed = cluster.awaitLeader(null);
             Member member = Member.newBuilder().setID(removed.value()).build();

@@ -20,8 +20,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A replicated log of three members in one thread, without a clock: terms, entries that are overwritten, leaders that
- * do not know of the next one. It moves only when the test says so, a step of one or two members at a time.
+ * A single-threaded model of a three-member Raft log, with terms, overwritten entries and stale leaders. It has no
+ * clock and advances only in the steps that a test takes.
  */
 final class LogModel {
     static final int SIZE = 3;
@@ -30,7 +30,7 @@ final class LogModel {
     private final List<Member> members;
     private final Consumer<Runnable> later;
 
-    /** @param later is given what the log has to tell, for whenever */
+    /** @param later receives the model's callbacks, which may be run at any later time */
     LogModel(Consumer<Runnable> later) {
         this.later = later;
         this.members = IntStream.range(0, SIZE).mapToObj(Member::new).toList();
@@ -40,20 +40,20 @@ final class LogModel {
         return members.get(number);
     }
 
-    /** @param command null for the one that a leader begins its term with */
+    /** @param command null for the no-op that starts a term */
     record Entry(
             long term,
             @Nullable ByteBuffer command,
             @Nullable Proposal proposal) {}
 
-    /** Takes committed entries. */
+    /** Receives committed entries. */
     interface Machine {
         void apply(ByteBuffer command, @Nullable Proposal proposal);
     }
 
     private record Barrier(int index, CompletableFuture<Long> passed) {}
 
-    /** A member's log and what it knows of the others. */
+    /** One member's log and Raft state. */
     final class Member implements Consensus {
         private final int number;
         private final List<Entry> log = new ArrayList<>();
@@ -82,7 +82,7 @@ final class LogModel {
             return log.isEmpty() ? 0 : log.getLast().term;
         }
 
-        /** Stands for election with one other voter; nothing happens if its log is not good enough. */
+        /** Wins an election with the vote of one other member, unless this member's log is behind the voter's. */
         void stand(Member voter) {
             boolean isBehind =
                     lastTerm() < voter.lastTerm() || (lastTerm() == voter.lastTerm() && log.size() < voter.log.size());
@@ -114,7 +114,7 @@ final class LogModel {
             }
         }
 
-        /** Sends another member up to so many entries that it lacks, if this one believes that it leads. */
+        /** Sends a limited number of missing entries to a follower, if this member considers itself the leader. */
         void replicate(Member to, int most) {
             if (!elected || to == this) {
                 return;
@@ -136,7 +136,7 @@ final class LogModel {
             }
             matched[to.number] = end;
             if (end > committed && log.get(end - 1).term == term) {
-                committed = end; // with this member that is a majority of three
+                committed = end; // the follower and this member are a majority
             }
             to.committed = Math.max(to.committed, Math.min(committed, end));
         }

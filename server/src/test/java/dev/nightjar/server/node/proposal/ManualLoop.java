@@ -8,7 +8,7 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.Executor;
 
-/** A loop that a test turns by hand. */
+/** An event loop whose tasks a test runs explicitly. */
 public final class ManualLoop implements Executor {
     private final Queue<Runnable> tasks = new ArrayDeque<>();
 
@@ -17,7 +17,7 @@ public final class ManualLoop implements Executor {
         tasks.add(task);
     }
 
-    /** Runs tasks, also those that tasks add, until none is left. */
+    /** Runs tasks, including newly added ones, until none is left. */
     public void run() {
         for (Runnable task = tasks.poll(); task != null; task = tasks.poll()) {
             task.run();

@@ -15,7 +15,7 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** A scheduler whose time a test moves. */
+/** A scheduler whose clock a test advances. */
 public final class ManualSchedule extends AbstractExecutorService implements ScheduledExecutorService {
     private static final long ONCE = -1;
 
@@ -24,7 +24,7 @@ public final class ManualSchedule extends AbstractExecutorService implements Sch
     private final List<Task> tasks = new ArrayList<>();
     private long nowMillis;
 
-    /** Moves the time on and runs what falls due, in order. */
+    /** Advances the clock and runs the tasks that become due, in order. */
     public void advance(long millis) {
         long end = nowMillis + millis;
         for (Task next = firstDue(end); next != null; next = firstDue(end)) {
@@ -48,7 +48,7 @@ public final class ManualSchedule extends AbstractExecutorService implements Sch
         return first;
     }
 
-    /** Milliseconds until the next task that does not repeat; -1 if there is none. */
+    /** Returns the milliseconds until the next one-shot task, or -1 if there is none. */
     public long nextMillis() {
         return tasks.stream()
                 .filter(task -> task.everyMillis == ONCE)

@@ -12,6 +12,8 @@ import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.server.node.proposal.ProposalBatch.ProposalClass;
+import dev.nightjar.server.peer.PeerNetwork;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,17 +33,16 @@ final class ProposalBatcherTest {
     private final ManualLoop loop = new ManualLoop();
     private final List<ProposalBatch> held = new ArrayList<>();
     private long nowNanos;
-    private long diskLimit = Long.MAX_VALUE;
-    private int fullFromBytes = Integer.MAX_VALUE;
     private final ManualSchedule timer = new ManualSchedule();
+    private final FakeSpaceGuard spaceGuard = new FakeSpaceGuard();
+    private final PendingProposals proposals = newProposals();
     private final ProposalBatcher batcher = new ProposalBatcher(
-            new OwnEntries(new MemberId(1), 0),
-            held::add,
-            () -> nowNanos,
-            write -> write.body().length >= fullFromBytes,
-            MOST_BYTES,
-            new ProposalPipeline(MOST_BYTES / 4, () -> diskLimit, Duration.ofSeconds(1), timer));
+            proposals, held::add, () -> nowNanos, timer, spaceGuard, MOST_BYTES, Duration.ofSeconds(1));
     private final List<Result> outcomes = new ArrayList<>();
+
+    private static PendingProposals newProposals() {
+        return new PendingProposals(new MemberId(1), 0, new ResponseBudget(0));
+    }
 
     private void submit(int bodyBytes, Executor where) {
         batcher.submit(new PendingWrite(CommandType.PUT, new byte[bodyBytes], where) {
@@ -64,19 +65,19 @@ final class ProposalBatcherTest {
     }
 
     @Test
-    void writes_of_one_turn_share_an_entry() {
+    void writes_of_one_event_loop_iteration_share_an_entry() {
         submit(3);
         assertThat(held).hasSize(1);
         assertThat(held.getFirst().writes()).hasSize(3);
     }
 
     @Test
-    void writes_that_come_while_an_entry_is_in_flight_leave_together_with_the_next() {
+    void writes_that_arrive_while_an_entry_is_in_flight_share_the_next() {
         submit(1);
         submit(2);
         submit(3);
         assertThat(held).hasSize(1);
-        held.removeFirst().end();
+        held.removeFirst().release();
         assertThat(held.removeFirst().writes()).hasSize(5);
     }
 
@@ -100,8 +101,8 @@ final class ProposalBatcherTest {
                 .isEqualTo(CommandCodec.ENTRY_HEADER_BYTES
                         + CommandCodec.COMMAND_HEADER_BYTES
                         + ProposalBatcher.MAX_BATCH_BYTES * 2);
-        small.end();
-        large.end();
+        small.release();
+        large.release();
         assertThat(held.removeFirst().writes()).hasSize(1);
     }
 
@@ -137,14 +138,14 @@ final class ProposalBatcherTest {
             List<ProposalBatch> sent = List.copyOf(held);
             held.clear();
             inFlight.add(sent.size());
-            sent.forEach(ProposalBatch::end);
+            sent.forEach(ProposalBatch::release);
         }
         assertThat(inFlight).containsExactly(1, 2, 4, 8, 8);
     }
 
     @Test
     void less_is_in_flight_when_the_disk_is_nearly_full() {
-        diskLimit = 100_000;
+        spaceGuard.maxBytesInFlight = 100_000;
         for (int i = 0; i < 10; i++) {
             submit(ProposalBatcher.MAX_BATCH_BYTES, loop);
         }
@@ -153,38 +154,41 @@ final class ProposalBatcherTest {
     }
 
     @Test
-    void small_writes_do_not_wait_behind_all_large_ones_nor_these_behind_all_small_ones() {
+    void small_and_large_writes_alternate() {
         for (int i = 0; i < 10; i++) {
             submit(1 << 20, loop);
         }
         loop.run();
         submit(ProposalBatcher.MAX_BATCH_WRITES * 2);
         for (int i = 0; i < 3; i++) {
-            held.get(i).end();
+            held.get(i).release();
         }
         assertThat(held).extracting(batch -> batch.writes().size()).startsWith(1, 200, 1, 200, 1);
     }
 
     @Test
     void a_flood_of_one_class_neither_delays_nor_rejects_the_others() {
-        OwnEntries own = new OwnEntries(new MemberId(1), 0);
-        ProposalQueues queues = new ProposalQueues(kind -> new ProposalBatcher(
-                own,
-                held::add,
-                () -> nowNanos,
-                write -> false,
-                kind.maxPendingBytes(256 << 20),
-                new ProposalPipeline(MOST_BYTES, () -> diskLimit, Duration.ofSeconds(1), timer)));
+        Proposer proposer = new Proposer(
+                proposals,
+                new LogModel(Runnable::run).member(0),
+                _ -> 0,
+                PeerNetwork.none(),
+                Runnable::run,
+                timer,
+                new Proposer.Timeouts(Duration.ofSeconds(1), Duration.ofSeconds(7)),
+                spaceGuard);
         byte[] body = new byte[40_000];
         for (CommandType type :
                 List.of(CommandType.LEASE_GRANT, CommandType.PUT, CommandType.ALARM, CommandType.LEASE_RENEW)) {
             outcomes.clear();
-            held.clear();
-            queues.submit(PendingWrite.of(type, body, loop, outcomes::add));
+            proposer.submit(PendingWrite.of(type, body, loop, outcomes::add));
             loop.run();
-            assertThat(held).as("%s is proposed at once", type).hasSize(1);
+            assertThat(proposals.batches())
+                    .as("%s is proposed at once", type)
+                    .filteredOn(batch -> batch.writes().getFirst().type() == type)
+                    .hasSize(1);
             while (outcomes.isEmpty()) {
-                queues.submit(PendingWrite.of(type, body, loop, outcomes::add));
+                proposer.submit(PendingWrite.of(type, body, loop, outcomes::add));
                 loop.run();
             }
             assertThat(outcomes).containsExactly(refused(ApiError.TOO_MANY_REQUESTS));
@@ -192,34 +196,34 @@ final class ProposalBatcherTest {
     }
 
     @Test
-    void what_waits_when_the_disk_fills_is_refused_unless_there_is_room_for_it() {
+    void queued_writes_that_do_not_fit_on_the_disk_are_rejected() {
         submit(1);
         submit(10, loop);
         submit(20, loop);
         submit(10, loop);
         loop.run();
-        fullFromBytes = 20;
-        held.removeFirst().end();
+        spaceGuard.minRejectedBytes = 20;
+        held.removeFirst().release();
         loop.run();
         assertThat(outcomes).containsExactly(refused(ApiError.NO_SPACE));
         assertThat(held.removeFirst().writes()).hasSize(2);
-        assertThat(batcher.pending()).isEqualTo(2);
+        assertThat(batcher.pendingWrites()).isEqualTo(2);
     }
 
     @Test
-    void a_full_queue_refuses() {
-        submit(ProposalBatcher.MAX_PENDING);
+    void write_count_limit_rejects_further_writes() {
+        submit(ProposalBatcher.MAX_PENDING_WRITES);
         assertThat(outcomes).isEmpty();
-        assertThat(batcher.pending()).isEqualTo(ProposalBatcher.MAX_PENDING);
+        assertThat(batcher.pendingWrites()).isEqualTo(ProposalBatcher.MAX_PENDING_WRITES);
         submit(1);
         assertThat(outcomes).containsExactly(refused(ApiError.TOO_MANY_REQUESTS));
-        held.removeFirst().end();
+        held.removeFirst().release();
         submit(1);
         assertThat(outcomes).hasSize(1);
     }
 
     @Test
-    void a_queue_full_of_bytes_refuses_until_they_have_left() {
+    void byte_limit_rejects_writes_until_bytes_are_released() {
         int size = (1 << 20) - CommandCodec.COMMAND_HEADER_BYTES;
         int most = MOST_BYTES >> 20;
         for (int i = 0; i < most; i++) {
@@ -229,26 +233,26 @@ final class ProposalBatcherTest {
         assertThat(outcomes).isEmpty();
         submit(1, loop);
         assertThat(outcomes).containsExactly(refused(ApiError.TOO_MANY_REQUESTS));
-        assertThat(batcher.pending()).isEqualTo(most);
-        held.removeFirst().end();
+        assertThat(batcher.pendingWrites()).isEqualTo(most);
+        held.removeFirst().release();
         submit(size, loop);
         assertThat(outcomes).hasSize(1);
         nowNanos += 7 * SECOND;
         batcher.expire(SECOND);
         loop.run();
         submit(size, loop);
-        assertThat(outcomes).as("all but those in flight have left").doesNotContain(refused(ApiError.STOPPED));
+        assertThat(outcomes).as("only writes in flight remain").doesNotContain(refused(ApiError.STOPPED));
         assertThat(outcomes.getLast()).isEqualTo(refused(ApiError.TIMEOUT));
     }
 
     @Test
-    void less_may_wait_in_a_small_heap() {
+    void byte_limit_scales_with_the_heap() {
         assertThat(ProposalClass.DATA.maxPendingBytes(256L << 20)).isEqualTo(32L << 20);
         assertThat(ProposalClass.DATA.maxPendingBytes(8L << 30)).isEqualTo(128L << 20);
     }
 
     @Test
-    void the_largest_write_is_taken_when_nothing_waits() {
+    void largest_write_is_accepted_when_nothing_is_pending() {
         submit(ProposalBatcher.MAX_WRITE_BYTES - CommandCodec.COMMAND_HEADER_BYTES, loop);
         loop.run();
         assertThat(outcomes).isEmpty();
@@ -256,38 +260,37 @@ final class ProposalBatcherTest {
     }
 
     @Test
-    void the_next_entry_does_not_wait_for_one_of_which_nobody_can_tell() {
+    void entry_in_doubt_does_not_block_the_next() {
         submit(2);
         submit(1);
         ProposalBatch open = held.removeFirst();
-        open.release();
+        open.leaveWindow();
         assertThat(held).hasSize(1);
-        assertThat(batcher.pending()).isEqualTo(3);
+        assertThat(batcher.pendingWrites()).isEqualTo(3);
         submit(1);
-        open.end();
-        assertThat(held).as("its place was given away before").hasSize(1);
-        assertThat(batcher.pending()).isEqualTo(2);
+        open.release();
+        assertThat(held).as("it has already left the window").hasSize(1);
+        assertThat(batcher.pendingWrites()).isEqualTo(2);
     }
 
     @Test
-    void a_write_is_answered_once() {
+    void write_is_completed_only_once() {
         submit(1);
         ProposalBatch slow = held.removeFirst();
         slow.fail(ApiError.TIMEOUT);
         slow.fail(ApiError.TIMEOUT);
         loop.run();
         assertThat(outcomes).containsExactly(refused(ApiError.TIMEOUT));
-        Completions late = new Completions(new ResponseBudget(0));
-        late.add(slow.writes().getFirst(), new Result.Put(2, null));
-        late.dispatch();
-        slow.end();
+        proposals.addResult(slow.writes().getFirst(), new Result.Put(2, null));
+        proposals.dispatchResults();
+        slow.release();
         loop.run();
         assertThat(outcomes).hasSize(1);
-        assertThat(batcher.pending()).isZero();
+        assertThat(batcher.pendingWrites()).isZero();
     }
 
     @Test
-    void closing_refuses_what_waits_and_what_comes() {
+    void close_rejects_queued_and_future_writes() {
         submit(1);
         submit(1);
         batcher.close();
@@ -298,18 +301,17 @@ final class ProposalBatcherTest {
     }
 
     @Test
-    void each_loop_gets_one_task_for_a_batch() {
+    void results_are_dispatched_in_one_task_per_event_loop() {
         ManualLoop other = new ManualLoop();
         submit(10, loop);
         submit(10, other);
         submit(10, loop);
         loop.run();
         other.run();
-        Completions completions = new Completions(new ResponseBudget(0));
         for (PendingWrite write : held.removeFirst().writes()) {
-            completions.add(write, new Result.Put(2, null));
+            proposals.addResult(write, new Result.Put(2, null));
         }
-        completions.dispatch();
+        proposals.dispatchResults();
         assertThat(loop.tasks()).isEqualTo(1);
         assertThat(other.tasks()).isEqualTo(1);
         loop.run();
@@ -317,7 +319,7 @@ final class ProposalBatcherTest {
     }
 
     @Test
-    void a_write_that_waits_too_long_behind_a_stuck_entry_is_refused() {
+    void write_queued_behind_a_stuck_entry_times_out() {
         submit(1);
         submit(1);
         nowNanos += 3 * SECOND;
@@ -326,21 +328,21 @@ final class ProposalBatcherTest {
         batcher.expire(7 * SECOND);
         loop.run();
         assertThat(outcomes).containsExactly(refused(ApiError.TIMEOUT));
-        held.removeFirst().end();
+        held.removeFirst().release();
         assertThat(held.removeFirst().writes()).hasSize(1);
-        assertThat(batcher.pending()).isEqualTo(1);
+        assertThat(batcher.pendingWrites()).isEqualTo(1);
     }
 
     @Test
-    void a_write_that_the_log_cannot_take_is_refused() {
+    void write_larger_than_a_log_entry_is_rejected() {
         submit(ProposalBatcher.MAX_WRITE_BYTES + 1, loop);
         loop.run();
         assertThat(outcomes).containsExactly(refused(ApiError.REQUEST_TOO_LARGE));
-        assertThat(batcher.pending()).isZero();
+        assertThat(batcher.pendingWrites()).isZero();
     }
 
     @Test
-    void a_write_whose_answer_fails_does_not_cost_the_others_theirs() {
+    void callback_that_throws_does_not_affect_other_writes() {
         batcher.submit(new PendingWrite(CommandType.PUT, new byte[1], loop) {
             @Override
             protected void complete(Result result) {
@@ -353,18 +355,18 @@ final class ProposalBatcherTest {
         assertThat(outcomes).containsExactly(refused(ApiError.STOPPED));
     }
 
-    /** Writers on several threads, a log that answers on another, and an end in the middle of it. */
+    /** Several threads submit, another applies, and the batcher is closed halfway. */
     @Test
-    void every_write_is_answered_exactly_once_whatever_threads_do() throws Exception {
+    void every_write_completes_exactly_once_under_concurrency() throws Exception {
         ExecutorService log = Executors.newSingleThreadExecutor();
         ProposalBatcher shared = new ProposalBatcher(
-                new OwnEntries(new MemberId(1), 0),
+                proposals,
                 batch -> log.execute(() -> carryOut(batch)),
                 System::nanoTime,
-                write -> false,
+                new ScheduledThreadPoolExecutor(0),
+                spaceGuard,
                 MOST_BYTES,
-                new ProposalPipeline(
-                        MOST_BYTES, () -> diskLimit, Duration.ofSeconds(1), new ScheduledThreadPoolExecutor(0)));
+                Duration.ofSeconds(1));
         int writers = 3;
         int writes = 3000;
         AtomicInteger answers = new AtomicInteger();
@@ -395,7 +397,7 @@ final class ProposalBatcherTest {
         shared.expire(0);
         shared.close();
         submitted.await();
-        while (shared.pending() > 0) {
+        while (shared.pendingWrites() > 0) {
             Thread.onSpinWait();
         }
         log.shutdown();
@@ -407,10 +409,9 @@ final class ProposalBatcherTest {
         assertThat(answers).hasValue(writers * writes);
     }
 
-    private static void carryOut(ProposalBatch batch) {
-        Completions completions = new Completions(new ResponseBudget(0));
-        batch.writes().forEach(write -> completions.add(write, new Result.Put(2, null)));
-        completions.dispatch();
-        batch.end();
+    private void carryOut(ProposalBatch batch) {
+        batch.writes().forEach(write -> proposals.addResult(write, new Result.Put(2, null)));
+        proposals.dispatchResults();
+        batch.release();
     }
 }

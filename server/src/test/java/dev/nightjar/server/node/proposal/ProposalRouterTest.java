@@ -13,19 +13,22 @@ import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Caller;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.server.peer.PeerException;
 import dev.nightjar.server.peer.PeerLane;
 import dev.nightjar.server.peer.PeerNetwork;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
-/** Three members with a {@link LogModel} in place of an engine, and a network that loses what it likes. */
+/** Runs three members on a {@link LogModel} and a lossy network. */
 final class ProposalRouterTest {
     /** A PutRequest of three bytes, with the key "k". */
     private static final byte[] PUT = {0x0a, 1, 'k'};
@@ -39,18 +42,17 @@ final class ProposalRouterTest {
     private final List<Member> members = new ArrayList<>();
     private Random random = new Random(0);
 
-    /** What the network does; in 100. */
     private int losses;
 
     private long nowNanos;
     private final List<PeerLane> lanes = new ArrayList<>();
     private boolean servesUrgentLane = true;
 
-    /** One member, from its clients to what it has applied. */
+    /** One member, from its batcher to its applied entries. */
     private final class Member implements PeerNetwork {
         final LogModel.Member log;
         final ManualLoop loop = new ManualLoop();
-        final OwnEntries own;
+        final PendingProposals own;
         final ProposalRouter router;
         final ProposalBatcher batcher;
         final List<EntryOrigin> applied = new ArrayList<>();
@@ -59,15 +61,17 @@ final class ProposalRouterTest {
 
         Member(LogModel.Member log) {
             this.log = log;
-            own = new OwnEntries(log.id(), 0);
-            router = new ProposalRouter(own, log, this, () -> nowNanos, TIMEOUT);
+            own = new PendingProposals(log.id(), 0, new ResponseBudget(0));
+            router = new ProposalRouter(
+                    own, log, new LeaderAppender(log, _ -> 0, later::add), this, () -> nowNanos, TIMEOUT);
             batcher = new ProposalBatcher(
                     own,
                     router::propose,
                     () -> nowNanos,
-                    write -> false,
+                    new ManualSchedule(),
+                    new FakeSpaceGuard(),
                     Long.MAX_VALUE,
-                    new ProposalPipeline(Long.MAX_VALUE, () -> Long.MAX_VALUE, TIMEOUT, new ManualSchedule()));
+                    TIMEOUT);
         }
 
         void write() {
@@ -82,13 +86,12 @@ final class ProposalRouterTest {
         void apply() {
             log.apply((command, proposal) -> {
                 applied.add(CommandCodec.originOf(command));
-                if (proposal instanceof ForwardedEntry forwarded) {
-                    forwarded.committed();
-                }
-                ProposalBatch batch = own.applied(command);
-                if (batch != null) {
-                    batch.writes().forEach(write -> write.finish(DONE));
-                    batch.end();
+                Consumer<Result> results = own.claim(command, proposal);
+                if (results != null) {
+                    int commands = command.getInt(command.position() + CommandCodec.ENTRY_HEADER_BYTES - Integer.BYTES);
+                    Collections.nCopies(commands, DONE).forEach(results);
+                    own.dispatchResults();
+                    own.releaseClaimed();
                 }
             });
         }
@@ -109,7 +112,7 @@ final class ProposalRouterTest {
                 }
                 var _ = members.get((int) target.value() - 1)
                         .router
-                        .forwarded(log.id(), request)
+                        .onForwarded(log.id(), request, lane == PeerLane.URGENT)
                         .thenAccept(bytes -> later.add(() -> {
                             if (isLost()) {
                                 fail(answer, PeerException.Reason.LOST);
@@ -155,7 +158,7 @@ final class ProposalRouterTest {
         return members.get(random.nextInt(members.size()));
     }
 
-    /** What comes later comes in any order. */
+    /** Runs one deferred message or callback, chosen at random. */
     private void hear() {
         if (!later.isEmpty()) {
             later.remove(random.nextInt(later.size())).run();
@@ -169,14 +172,14 @@ final class ProposalRouterTest {
                 nowNanos += Duration.ofMillis(random.nextInt(5)).toNanos(); // so that entries are pipelined
                 any().write(random.nextBoolean() ? CommandType.PUT : CommandType.ALARM);
             }
-            case 6, 7, 8, 9 -> any().router.tick();
+            case 6, 7, 8, 9 -> any().router.retryPending();
             case 10, 11, 12, 13, 14, 15, 16, 17, 18, 19 -> hear();
             case 20, 21, 22, 23, 24, 25, 26, 27, 28, 29 -> any().log.replicate(any().log, random.nextInt(4));
             default -> any().apply();
         }
     }
 
-    /** One member leads, and everything arrives. */
+    /** Runs the cluster under one leader and without losses until it is idle. */
     private void settle(Member leader) {
         losses = 0;
         for (int i = 0; i < 40; i++) {
@@ -190,7 +193,7 @@ final class ProposalRouterTest {
                 for (int j = 0; j < STEPS; j++) {
                     member.apply();
                 }
-                member.router.tick();
+                member.router.retryPending();
                 member.loop.run();
             }
         }
@@ -211,11 +214,11 @@ final class ProposalRouterTest {
                 return candidate;
             }
         }
-        throw new AssertionError("nobody can be elected");
+        throw new AssertionError("no member can be elected");
     }
 
     @Test
-    void whoever_leads_and_whatever_is_lost_each_write_is_applied_once_on_every_member() {
+    void every_write_is_applied_exactly_once_despite_elections_and_message_loss() {
         for (long seed = 0; seed < SEEDS; seed++) {
             begin(seed);
             losses = random.nextInt(30);
@@ -228,8 +231,8 @@ final class ProposalRouterTest {
             for (Member member : members) {
                 assertThat(member.applied).as("seed %d", seed).isEqualTo(applied);
                 assertThat(member.outcomes).as("seed %d", seed).allMatch(DONE::equals);
-                assertThat(member.batcher.pending()).as("seed %d", seed).isZero();
-                assertThat(member.own.all()).as("seed %d", seed).isEmpty();
+                assertThat(member.batcher.pendingWrites()).as("seed %d", seed).isZero();
+                assertThat(member.own.batches()).as("seed %d", seed).isEmpty();
             }
         }
     }
@@ -245,7 +248,7 @@ final class ProposalRouterTest {
     }
 
     @Test
-    void a_write_waits_for_a_leader_until_its_time_is_over() {
+    void write_waits_for_a_leader_until_it_times_out() {
         begin(1);
         Member member = members.getFirst();
         member.write();
@@ -257,7 +260,7 @@ final class ProposalRouterTest {
     }
 
     @Test
-    void who_may_have_lost_a_write_with_the_connection_is_told_so_and_holds_up_nobody() {
+    void write_in_doubt_times_out_as_connection_lost_and_blocks_no_others() {
         begin(1);
         Member leader = elect();
         settle(leader);
@@ -266,7 +269,7 @@ final class ProposalRouterTest {
         random = new Random() {
             @Override
             public boolean nextBoolean() {
-                return false; // lost on its way
+                return false; // LOST rather than UNREACHABLE
             }
         };
         member.write();
@@ -274,18 +277,18 @@ final class ProposalRouterTest {
             hear();
         }
         settle(leader);
-        assertThat(member.outcomes).as("it is not sent again").isEmpty();
+        assertThat(member.outcomes).as("it is not resent").isEmpty();
         member.write();
         settle(leader);
         assertThat(member.outcomes).containsExactly(DONE);
         member.connectedSince = nowNanos + 1;
         expire(member);
         assertThat(member.outcomes).containsExactly(DONE, refused(ApiError.TIMEOUT_CONNECTION_LOST));
-        assertThat(member.batcher.pending()).isZero();
+        assertThat(member.batcher.pendingWrites()).isZero();
     }
 
     @Test
-    void an_urgent_entry_uses_its_own_lane_unless_the_leader_is_of_an_earlier_version() {
+    void urgent_entry_uses_the_urgent_channel_unless_the_leader_is_older() {
         begin(1);
         Member leader = elect();
         settle(leader);
@@ -302,7 +305,7 @@ final class ProposalRouterTest {
     }
 
     @Test
-    void who_waits_is_told_when_the_member_stops() {
+    void close_fails_pending_and_future_writes() {
         begin(1);
         Member member = members.getFirst();
         member.write();
@@ -312,7 +315,7 @@ final class ProposalRouterTest {
         assertThat(member.outcomes).containsExactly(refused(ApiError.STOPPED), refused(ApiError.STOPPED));
     }
 
-    /** An entry of member 2 with one put. */
+    /** Returns an entry of member 2 with one put. */
     private static ByteBuffer entry() {
         ByteBuffer entry =
                 ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.bytes(Caller.ANONYMOUS, PUT));
@@ -322,22 +325,22 @@ final class ProposalRouterTest {
     }
 
     private CompletableFuture<ByteBuffer> forward(long from, ByteBuffer entry) {
-        return members.getFirst().router.forwarded(new MemberId(from), ForwardedEntry.request(1, entry));
+        return members.getFirst().router.onForwarded(new MemberId(from), ProposalRouter.encodeRequest(1, entry), false);
     }
 
     @Test
-    void an_entry_that_is_not_the_senders_own_is_refused() {
+    void forwarded_entry_of_a_third_member_is_rejected() {
         begin(1);
         assertThat(forward(2, entry())).isNotCompletedExceptionally();
         assertThat(forward(3, entry())).isCompletedExceptionally();
     }
 
     @Test
-    void an_entry_that_would_stop_whoever_reads_it_does_not_get_into_the_log() {
+    void malformed_forwarded_entry_is_rejected() {
         begin(1);
         int type = CommandCodec.ENTRY_HEADER_BYTES;
         assertThat(forward(2, entry().put(type, (byte) 127)))
-                .as("of a later version")
+                .as("unknown command type")
                 .isCompletedExceptionally();
         assertThat(forward(2, entry().putInt(type + 1, 4)))
                 .as("a body too long")
@@ -348,6 +351,6 @@ final class ProposalRouterTest {
         assertThat(forward(2, entry().putInt(type - Integer.BYTES, 2)))
                 .as("a command missing")
                 .isCompletedExceptionally();
-        assertThat(forward(2, entry().limit(type))).as("cut off").isCompletedExceptionally();
+        assertThat(forward(2, entry().limit(type))).as("truncated").isCompletedExceptionally();
     }
 }

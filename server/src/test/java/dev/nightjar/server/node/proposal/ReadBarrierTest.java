@@ -37,7 +37,7 @@ class ReadBarrierTest {
             }
 
             assertThat(reads.stream().map(CompletableFuture::join)).containsOnly(ApiError.TIMEOUT);
-            assertThat(barrier.repeated().sum()).isPositive();
+            assertThat(barrier.retryCount()).isPositive();
             long workers = Thread.getAllStackTraces().keySet().stream()
                     .filter(thread -> thread.getName().startsWith("barrier-test-worker"))
                     .count();

@@ -15,12 +15,12 @@ import java.util.function.Consumer;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
-class RenewalBatcherTest {
+class RenewalRouterTest {
     private final ManualLoop loop = new ManualLoop();
     private final ArrayDeque<Batch> inFlight = new ArrayDeque<>();
     private final List<String> outcomes = new ArrayList<>();
-    private final RenewalBatcher batcher =
-            new RenewalBatcher((leases, then) -> inFlight.add(new Batch(leases, then)), loop);
+    private final RenewalRouter.Batcher batcher =
+            new RenewalRouter.Batcher((leases, then) -> inFlight.add(new Batch(leases, then)), loop);
 
     private record Batch(long[] leases, Consumer<Result> then) {
         /** Each lease has a TTL of ten times its id. */
@@ -36,7 +36,7 @@ class RenewalBatcherTest {
         }
     }
 
-    /** The only batch in flight, which must have these leases. */
+    /** Returns the only batch in flight, after checking its leases. */
     private Batch sent(long... leases) {
         loop.run();
         assertThat(inFlight).hasSize(1);
@@ -65,7 +65,7 @@ class RenewalBatcherTest {
 
     @Test
     void a_batch_is_bounded() {
-        int max = RenewalBatcher.MAX_LEASES;
+        int max = RenewalRouter.MAX_BATCH_LEASES;
         renew(LongStream.range(0, max + 2).toArray());
         sent(LongStream.range(0, max).toArray()).succeed();
         assertThat(outcomes).hasSize(max);

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class LeaseKeeperTest {
+class LeaseExpirerTest {
     private static final int LEASES = 1000;
 
     @TempDir
@@ -36,7 +36,7 @@ class LeaseKeeperTest {
     private long nanos;
     private MvccStore store;
     private Lessor lessor;
-    private LeaseKeeper keeper;
+    private LeaseExpirer keeper;
 
     @BeforeEach
     void open() throws IOException {
@@ -44,7 +44,7 @@ class LeaseKeeperTest {
         store = TestStore.open(directory, leases);
         lessor = new Lessor(store, leases);
         lessor.lead(1, () -> nanos);
-        keeper = new LeaseKeeper(lessor, () -> nanos, this::propose, Runnable::run);
+        keeper = new LeaseExpirer(lessor, () -> nanos, this::propose, Runnable::run);
         for (long id = 1; id <= LEASES; id++) {
             lessor.grant(id, 2, 0);
         }
@@ -61,13 +61,13 @@ class LeaseKeeperTest {
         log.addAll(writes);
     }
 
-    /** Time passes while the log applies nothing. */
+    /** Advances the clock without applying anything. */
     private void stall(long millis) {
         nanos += TimeUnit.MILLISECONDS.toNanos(millis);
         keeper.tick();
     }
 
-    /** Time passes, and the log applies the clock command at once. */
+    /** Advances the clock and applies the resulting clock command. */
     private void pass(long millis) {
         stall(millis);
         applyClock(lessor.millis());
@@ -90,7 +90,7 @@ class LeaseKeeperTest {
     }
 
     @Test
-    void the_log_is_told_the_time_while_there_are_leases() {
+    void timestamps_are_proposed_while_leases_exist() {
         stall(400);
         assertThat(log).isEmpty();
         stall(200);
@@ -135,18 +135,18 @@ class LeaseKeeperTest {
     }
 
     @Test
-    void leases_are_ended_some_at_a_time() {
+    void expiries_in_flight_are_bounded() {
         pass(5000);
-        assertThat(ending()).isEqualTo(LeaseKeeper.MOST_ENDING);
+        assertThat(ending()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
         pass(1000);
-        assertThat(ending()).isEqualTo(LeaseKeeper.MOST_ENDING);
+        assertThat(ending()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
         long ended = 0;
         while (!log.isEmpty()) {
             lessor.remove(Objects.requireNonNull(lessor.find(++ended)));
             log.remove().finish(new Result.Leased(1, 0));
         }
         assertThat(ended).isEqualTo(LEASES);
-        assertThat(keeper.expired()).isEqualTo(LEASES);
+        assertThat(keeper.expiredCount()).isEqualTo(LEASES);
     }
 
     @Test
@@ -159,11 +159,11 @@ class LeaseKeeperTest {
         pass(1500);
         assertThat(ending()).isZero();
         pass(2000);
-        assertThat(ending()).isEqualTo(LeaseKeeper.MOST_ENDING);
+        assertThat(ending()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
     }
 
     @Test
-    void what_the_log_does_not_take_is_tried_again_after_a_rest() {
+    void failed_expiries_are_retried_after_a_backoff() {
         pass(5000);
         while (!log.isEmpty()) {
             log.remove().fail(ApiError.CORRUPT);
@@ -171,6 +171,6 @@ class LeaseKeeperTest {
         pass(500);
         assertThat(ending()).isZero();
         pass(1000);
-        assertThat(ending()).isEqualTo(LeaseKeeper.MOST_ENDING);
+        assertThat(ending()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
     }
 }

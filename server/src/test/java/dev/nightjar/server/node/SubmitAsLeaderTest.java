@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.server.node.proposal;
+package dev.nightjar.server.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -13,8 +13,6 @@ import dev.nightjar.core.apply.LeaseCommand;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
-import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.ThreeMembers;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import java.nio.file.Path;
 import java.util.Objects;
@@ -26,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Tag("full")
 @Timeout(120)
-class LeaderProposalsTest {
+class SubmitAsLeaderTest {
     private static final long LEASE = 7;
 
     private static Result submit(Node node, CommandType type, LeaseCommand command) {
