@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server.node.maintenance;
 
-import dev.nightjar.core.storage.SegmentLog;
+import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.server.node.datadir.DiskReserve;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
