@@ -18,6 +18,7 @@ import java.security.Security;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,8 +63,8 @@ public final class Main {
             System.exit(code);
         }
         ProcessLimits limits = new ProcessLimits();
-        while (true) {
-            TimeUnit.SECONDS.sleep(DESCRIPTOR_CHECK_INTERVAL_SECONDS);
+        CountDownLatch forever = new CountDownLatch(1); // a signal handler ends the process
+        while (!forever.await(DESCRIPTOR_CHECK_INTERVAL_SECONDS, TimeUnit.SECONDS)) {
             limits.checkDescriptorUsage();
         }
     }
@@ -71,11 +72,11 @@ public final class Main {
     /** Returns the exit code, or {@link #KEEP_RUNNING} if a server has started. */
     int run(List<String> arguments, Map<String, String> environment) {
         String command = arguments.isEmpty() ? "" : arguments.getFirst();
-        List<String> rest = arguments.subList(Math.min(1, arguments.size()), arguments.size());
+        List<String> commandArguments = arguments.subList(Math.min(1, arguments.size()), arguments.size());
         return switch (command) {
-            case StoreCommand.NAME -> new StoreCommand(out, err).run(rest, environment);
-            case SnapshotCommand.NAME -> new SnapshotCommand(out, err).run(rest);
-            case DevClusterCommand.NAME -> new DevClusterCommand(out, err).run(rest);
+            case StoreCommand.NAME -> new StoreCommand(out, err).run(commandArguments, environment);
+            case SnapshotCommand.NAME -> new SnapshotCommand(out, err).run(commandArguments);
+            case DevClusterCommand.NAME -> new DevClusterCommand(out, err).run(commandArguments);
             case "gateway", "grpc-proxy" -> {
                 err.println("nightjar does not implement " + command + ": connect clients directly, or run etcd's "
                         + command + " in front of it");
@@ -124,6 +125,7 @@ public final class Main {
         }
         launcher.prepare(); // may log, so logging must be configured first
         serve.notices().forEach(Main::log);
+        // Like etcd, exit with 0 when running as PID 1 of a container.
         ServerProcess process = new ServerProcess(
                 launcher,
                 serve.config(),

@@ -4,9 +4,10 @@
  */
 package dev.nightjar.launcher;
 
+import static dev.nightjar.server.config.ServerUrl.texts;
+
 import dev.nightjar.server.config.Discovery;
 import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.config.Version;
 import java.time.Duration;
 import java.util.Locale;
@@ -31,7 +32,7 @@ final class StartupConfigLog {
         line = addMemberFields(line, config);
         line = addUrlFields(line, config);
         line = addLimitFields(line, config);
-        line = discovery(line, config.cluster().discovery());
+        line = addDiscoveryFields(line, config.cluster().discovery());
         line.addKeyValue("downgrade-check-interval", config.cluster().checks().downgrade())
                 .addKeyValue("max-learners", config.cluster().changes().maxLearners())
                 .addKeyValue("v2-deprecation", "write-only")
@@ -56,15 +57,11 @@ final class StartupConfigLog {
 
     private static LoggingEventBuilder addUrlFields(LoggingEventBuilder line, ServerConfig config) {
         return line.addKeyValue(
-                        "initial-advertise-peer-urls",
-                        ServerUrl.texts(config.peer().advertiseUrls()))
-                .addKeyValue("listen-peer-urls", ServerUrl.texts(config.peer().listenUrls()))
-                .addKeyValue(
-                        "advertise-client-urls", ServerUrl.texts(config.client().advertiseUrls()))
-                .addKeyValue(
-                        "listen-client-urls", ServerUrl.texts(config.client().listenUrls()))
-                .addKeyValue(
-                        "listen-metrics-urls", ServerUrl.texts(config.http().metricsUrls()))
+                        "initial-advertise-peer-urls", texts(config.peer().advertiseUrls()))
+                .addKeyValue("listen-peer-urls", texts(config.peer().listenUrls()))
+                .addKeyValue("advertise-client-urls", texts(config.client().advertiseUrls()))
+                .addKeyValue("listen-client-urls", texts(config.client().listenUrls()))
+                .addKeyValue("listen-metrics-urls", texts(config.http().metricsUrls()))
                 .addKeyValue("cors", config.http().corsOrigins())
                 .addKeyValue("host-whitelist", config.http().hosts())
                 .addKeyValue("initial-cluster", config.cluster().initial().text())
@@ -93,7 +90,7 @@ final class StartupConfigLog {
                 .addKeyValue("auto-compaction-interval", retention);
     }
 
-    private static LoggingEventBuilder discovery(LoggingEventBuilder line, Discovery discovery) {
+    private static LoggingEventBuilder addDiscoveryFields(LoggingEventBuilder line, Discovery discovery) {
         return line.addKeyValue("discovery-token", discovery.token())
                 .addKeyValue("discovery-endpoints", String.join(",", discovery.endpoints()))
                 .addKeyValue("discovery-dial-timeout", discovery.pace().dialTimeout())

@@ -44,7 +44,7 @@ final class StoreVerifier {
                 List.of()));
         long appliedIndex = StoreCheck.check(FileSystem.real(), member.store(), this::report);
         LogCheck log = checkLog();
-        long snapshotIndex = snapshots(log == null ? 1 : log.firstIndex());
+        long snapshotIndex = checkSnapshots(log == null ? 1 : log.firstIndex());
         if (errorCount == 0) {
             checkConsistency(appliedIndex, log, snapshotIndex);
         }
@@ -111,7 +111,7 @@ final class StoreVerifier {
      * Checks the Raft snapshots, which must cover all entries before {@code firstLogIndex}. Returns the last index of
      * the newest one, or 0.
      */
-    private long snapshots(long firstLogIndex) throws IOException {
+    private long checkSnapshots(long firstLogIndex) throws IOException {
         Path directory = member.snapshots();
         List<Path> snapshots = RaftFiles.listSnapshots(directory);
         List<Finding> findings = new ArrayList<>(checkSnapshotMetadata(directory, firstLogIndex));

@@ -6,6 +6,7 @@ package dev.nightjar.launcher;
 
 import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.config.ServerUrl;
+import java.io.PrintStream;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -18,7 +19,8 @@ final class StubServerMain {
         ServerProcess.Launcher launcher = config -> {
             config.cluster().initial().checkListed(config.member().name());
             java.util.logging.Logger.getLogger("some.library").warning("a line through java.util.logging");
-            System.out.println("a printed line");
+            PrintStream redirected = System.out; // as a library would use it
+            redirected.println("a printed line");
             List<ServerUrl> clientUrls = List.of(new ServerUrl(ServerUrl.Scheme.HTTP, "127.0.0.1", 1, ""));
             return new ServerProcess.RunningServer(
                     "1", clientUrls, List.of(), List.of(), List.of(), new CompletableFuture<>(), () -> {});

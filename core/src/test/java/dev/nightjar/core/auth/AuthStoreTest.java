@@ -271,7 +271,7 @@ class AuthStoreTest {
     }
 
     @Test
-    void revocations_survive_a_reload_and_spare_other_users() {
+    void revocations_survive_a_reload_and_do_not_affect_other_users() {
         addUser(auth, "root");
         addUser(auth, "u");
         assertThat(auth.grantRole("root", "root")).isNull();
@@ -293,7 +293,7 @@ class AuthStoreTest {
     }
 
     @Test
-    void without_a_record_of_revocations_all_older_tokens_are_revoked() {
+    void all_older_tokens_are_revoked_if_revocations_were_not_recorded() {
         User root = User.newBuilder().setName(ByteString.copyFromUtf8("root")).build();
         auth.restore(new AuthContent(true, 7, List.of(root), List.of()));
         assertThat(auth.view().checkNotRevoked(new Caller("root", 6))).isEqualTo(ApiError.AUTH_OLD_REVISION);

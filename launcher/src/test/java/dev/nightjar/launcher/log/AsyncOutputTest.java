@@ -31,7 +31,7 @@ class AsyncOutputTest {
     };
 
     @Test
-    void a_line_is_written_before_the_call_returns() throws IOException {
+    void line_is_written_before_the_call_returns() throws IOException {
         unblocked.complete(null);
         try (AsyncOutput output = new AsyncOutput(
                 new LogOutput(() -> file), Logging.newSerialExecutor("test-log-writer"), Duration.ofMinutes(1))) {

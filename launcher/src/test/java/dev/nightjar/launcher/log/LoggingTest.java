@@ -79,7 +79,7 @@ class LoggingTest {
     }
 
     @Test
-    void an_error_field_is_not_written_twice() throws IOException {
+    void error_field_is_not_written_twice() throws IOException {
         logger(LogLevel.INFO, LogFormat.JSON)
                 .atWarn()
                 .addKeyValue("error", new IOException("first"))

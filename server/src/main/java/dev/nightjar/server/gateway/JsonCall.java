@@ -33,8 +33,8 @@ import org.slf4j.LoggerFactory;
  * <p>The handler is started by the first request, or by the end of an empty body (but see {@link #startBeforeParsing}):
  *
  * <pre>
- *   AWAITED -- first request --> OPEN -- finish, failure, disconnect --> ENDED
- *   AWAITED -- malformed request, timeout, disconnect --> ENDED, without starting the handler
+ *   NEW -- first request --> OPEN -- finish, failure, disconnect --> ENDED
+ *   NEW -- malformed request, timeout, disconnect --> ENDED, without starting the handler
  * </pre>
  */
 final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Sink {
@@ -134,7 +134,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
         end(CANCELLED);
         writer.close();
         if (open) {
-            notifyListener(ended -> ended.onCancel(CANCELLED));
+            notifyListener(handler -> handler.onCancel(CANCELLED));
         }
     }
 
@@ -290,7 +290,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
         boolean open = state == State.OPEN;
         finish(status);
         if (open) {
-            notifyListener(ended -> ended.onCancel(status));
+            notifyListener(handler -> handler.onCancel(status));
         }
     }
 

@@ -180,8 +180,8 @@ final class JsonRequestReader {
         return true;
     }
 
-    private void charge(long forParsing) throws StatusException {
-        if (!reservation.tryResize(forParsing + splitter.capacity() + (parsed == null ? 0 : parsed.capacity()))) {
+    private void charge(long offloadedBytes) throws StatusException {
+        if (!reservation.tryResize(offloadedBytes + splitter.capacity() + (parsed == null ? 0 : parsed.capacity()))) {
             throw RequestBudget.TOO_MANY_BYTES.asException();
         }
     }

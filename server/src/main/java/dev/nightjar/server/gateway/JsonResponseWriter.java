@@ -122,7 +122,7 @@ final class JsonResponseWriter {
             return;
         }
         try {
-            respond(200, json(framed, 0), GRPC_HEADERS);
+            respond(200, convertBatch(framed, 0), GRPC_HEADERS);
         } finally {
             framed.release();
         }
@@ -143,7 +143,7 @@ final class JsonResponseWriter {
     void advance() {
         ByteBuf pending = backlog;
         if (pending != null && !isFull()) {
-            writeJson(json(pending, partsLineBytes));
+            writeJson(convertBatch(pending, partsLineBytes));
             if (!pending.isReadable()) {
                 releaseBacklog();
             }
@@ -159,7 +159,7 @@ final class JsonResponseWriter {
     /** Runs on the conversion thread and returns the continuation for the event loop. */
     private Runnable convertOffloaded(ByteBuf view, long lastLineBytes) {
         try {
-            ByteBuf json = json(view, lastLineBytes);
+            ByteBuf json = convertBatch(view, lastLineBytes);
             int bytes = view.readerIndex();
             return () -> onConverted(json, bytes);
         } finally {
@@ -187,7 +187,7 @@ final class JsonResponseWriter {
     }
 
     /** Converts and consumes up to {@link #BATCH_BYTES}; see {@link SizedLineEncoder#write}. */
-    private ByteBuf json(ByteBuf framed, long lastLineBytes) {
+    private ByteBuf convertBatch(ByteBuf framed, long lastLineBytes) {
         int bytes = Math.min(framed.readableBytes(), BATCH_BYTES);
         ByteBuf json = http.buffer(bytes * 3 / 2); // base64 adds a third
         boolean written = false;

@@ -4,169 +4,129 @@
  */
 package dev.nightjar.server.gateway;
 
+import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
-import com.google.gson.JsonArray;
-import com.google.gson.JsonObject;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import io.grpc.MethodDescriptor;
 import io.grpc.protobuf.ProtoMethodDescriptorSupplier;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import org.jspecify.annotations.Nullable;
 
 /** Generates the OpenAPI 3.1 document of the gateway. */
 final class OpenApi {
-
-    private static final String SCHEMAS = "#/components/schemas/";
-
     /** Generated on first use, which blocks an event loop for a few milliseconds. */
-    static final String DOCUMENT = generate();
+    static final String DOCUMENT = new OpenApi().generate();
+
+    /** The schemas of all messages referenced so far, by full name. */
+    private final Map<String, Object> schemas = new TreeMap<>();
 
     private OpenApi() {}
 
-    private static String generate() {
-        Map<String, JsonObject> schemas = new TreeMap<>();
-        schemas.put("Error", error());
-        JsonObject paths = new JsonObject();
-        Route.METHODS.forEach((path, method) -> paths.add(path, object("post", operation(path, method, schemas))));
-        JsonObject info = new JsonObject();
-        info.addProperty("title", "Nightjar JSON gateway");
-        info.addProperty("version", "3.7");
-        info.addProperty(
-                "description",
-                "Keys and values are base64-encoded. 64-bit integers are strings in responses, and strings or numbers in"
-                        + " requests. Fields with default values are omitted.");
-        JsonObject components = new JsonObject();
-        schemas.forEach(components::add);
-        JsonObject document = new JsonObject();
-        document.addProperty("openapi", "3.1.0");
-        document.add("info", info);
-        document.add("paths", paths);
-        document.add("components", object("schemas", components));
-        return new GsonBuilder()
-                        .setPrettyPrinting()
-                        .disableHtmlEscaping()
-                        .create()
-                        .toJson(document) + "\n";
+    private String generate() {
+        Object errorFields = object("code", type("integer"), "message", type("string"));
+        schemas.put(
+                "Error",
+                object(
+                        "type",
+                        "object",
+                        "description",
+                        "An error with its gRPC status code",
+                        "properties",
+                        errorFields));
+        Map<String, Object> paths = new LinkedHashMap<>();
+        Route.METHODS.forEach((path, method) -> paths.put(path, object("post", operation(path, method))));
+
+        String description =
+                "Keys and values are base64-encoded. 64-bit integers are strings in responses, and strings or"
+                        + " numbers in requests. Fields with default values are omitted.";
+        Object info = object("title", "Nightjar JSON gateway", "version", "3.7", "description", description);
+        Object document =
+                object("openapi", "3.1.0", "info", info, "paths", paths, "components", object("schemas", schemas));
+        Gson gson = new GsonBuilder().setPrettyPrinting().disableHtmlEscaping().create();
+        return gson.toJson(document) + "\n";
     }
 
-    private static JsonObject object(String name, JsonObject value) {
-        JsonObject object = new JsonObject();
-        object.add(name, value);
-        return object;
-    }
+    private Object operation(String path, MethodDescriptor<?, ?> method) {
+        var supplier = (ProtoMethodDescriptorSupplier) Objects.requireNonNull(method.getSchemaDescriptor());
+        Object request = message(supplier.getMethodDescriptor().getInputType());
+        Object response = message(supplier.getMethodDescriptor().getOutputType());
+        Object error = reference("Error");
 
-    private static JsonObject operation(String path, MethodDescriptor<?, ?> method, Map<String, JsonObject> schemas) {
-        var schema = (ProtoMethodDescriptorSupplier) Objects.requireNonNull(method.getSchemaDescriptor());
-        var descriptor = schema.getMethodDescriptor();
-        boolean clientStreaming = !method.getType().clientSendsOneMessage();
-        boolean serverStreaming = !method.getType().serverSendsOneMessage();
-        JsonObject response = reference(descriptor.getOutputType(), schemas);
-        JsonObject operation = new JsonObject();
-        operation.addProperty("operationId", path.substring("/v3/".length()).replace('/', '_'));
-        operation.addProperty("summary", method.getFullMethodName());
-        operation.add(
-                "requestBody",
-                content(
-                        clientStreaming ? "A stream of request objects" : "The request object",
-                        reference(descriptor.getInputType(), schemas)));
-        JsonObject responses = new JsonObject();
-        responses.add(
-                "200",
-                serverStreaming
-                        ? content("A stream of response objects, one per line", field("result", response))
-                        : content("The response object", response));
-        JsonObject error = schema("Error");
-        responses.add("default", content("An error", serverStreaming ? field("error", error) : error));
-        operation.add("responses", responses);
-        return operation;
-    }
-
-    private static JsonObject content(String description, JsonObject schema) {
-        JsonObject content = new JsonObject();
-        content.addProperty("description", description);
-        content.add("content", object("application/json", object("schema", schema)));
-        return content;
-    }
-
-    private static JsonObject field(String name, JsonObject schema) {
-        JsonObject type = type("object", null);
-        type.add("properties", object(name, schema));
-        return type;
-    }
-
-    private static JsonObject error() {
-        JsonObject properties = new JsonObject();
-        properties.add("code", type("integer", null));
-        properties.add("message", type("string", null));
-        JsonObject error = type("object", null);
-        error.addProperty("description", "An error with its gRPC status code");
-        error.add("properties", properties);
-        return error;
-    }
-
-    private static JsonObject schema(String name) {
-        JsonObject reference = new JsonObject();
-        reference.addProperty("$ref", SCHEMAS + name);
-        return reference;
+        boolean unaryRequest = method.getType().clientSendsOneMessage();
+        Object requestBody = body(unaryRequest ? "The request object" : "A stream of request objects", request);
+        Object responses = method.getType().serverSendsOneMessage()
+                ? object("200", body("The response object", response), "default", body("An error", error))
+                : object(
+                        "200",
+                        body("A stream of response objects, one per line", wrap("result", response)),
+                        "default",
+                        body("An error", wrap("error", error)));
+        String id = path.substring("/v3/".length()).replace('/', '_');
+        String summary = method.getFullMethodName();
+        return object("operationId", id, "summary", summary, "requestBody", requestBody, "responses", responses);
     }
 
     /** Returns a reference to a message's schema, and adds the schema if it is new. */
-    private static JsonObject reference(Descriptor message, Map<String, JsonObject> schemas) {
+    private Object message(Descriptor message) {
         String name = message.getFullName();
         if (!schemas.containsKey(name)) {
-            JsonObject schema = type("object", null);
-            schemas.put(name, schema);
-            JsonObject properties = new JsonObject();
+            Map<String, Object> properties = new LinkedHashMap<>();
+            // Registered before its fields, because messages can be recursive.
+            schemas.put(name, object("type", "object", "properties", properties));
             for (FieldDescriptor field : message.getFields()) {
-                properties.add(field.getName(), property(field, schemas));
+                Object value = value(field);
+                properties.put(field.getName(), field.isRepeated() ? object("type", "array", "items", value) : value);
             }
-            schema.add("properties", properties);
         }
-        return schema(name);
+        return reference(name);
     }
 
-    private static JsonObject property(FieldDescriptor field, Map<String, JsonObject> schemas) {
-        JsonObject value = value(field, schemas);
-        if (!field.isRepeated()) {
-            return value;
-        }
-        JsonObject array = type("array", null);
-        array.add("items", value);
-        return array;
-    }
-
-    private static JsonObject value(FieldDescriptor field, Map<String, JsonObject> schemas) {
+    private Object value(FieldDescriptor field) {
         return switch (field.getType()) {
-            case MESSAGE, GROUP -> reference(field.getMessageType(), schemas);
+            case MESSAGE, GROUP -> message(field.getMessageType());
             case ENUM -> {
-                JsonArray names = new JsonArray();
-                for (EnumValueDescriptor name : field.getEnumType().getValues()) {
-                    names.add(name.getName());
-                }
-                JsonObject type = type("string", null);
-                type.add("enum", names);
-                yield type;
+                List<String> names = field.getEnumType().getValues().stream()
+                        .map(EnumValueDescriptor::getName)
+                        .toList();
+                yield object("type", "string", "enum", names);
             }
-            case BYTES -> type("string", "byte");
-            case STRING -> type("string", null);
-            case BOOL -> type("boolean", null);
-            case INT64, SINT64, SFIXED64 -> type("string", "int64");
-            case UINT64, FIXED64 -> type("string", "uint64");
-            case INT32, SINT32, SFIXED32, UINT32, FIXED32 -> type("integer", null);
-            case FLOAT, DOUBLE -> type("number", null);
+            case BYTES -> object("type", "string", "format", "byte");
+            case STRING -> type("string");
+            case BOOL -> type("boolean");
+            case INT64, SINT64, SFIXED64 -> object("type", "string", "format", "int64");
+            case UINT64, FIXED64 -> object("type", "string", "format", "uint64");
+            case INT32, SINT32, SFIXED32, UINT32, FIXED32 -> type("integer");
+            case FLOAT, DOUBLE -> type("number");
         };
     }
 
-    private static JsonObject type(String name, @Nullable String format) {
-        JsonObject type = new JsonObject();
-        type.addProperty("type", name);
-        if (format != null) {
-            type.addProperty("format", format);
+    private static Object body(String description, Object schema) {
+        return object("description", description, "content", object("application/json", object("schema", schema)));
+    }
+
+    private static Object wrap(String field, Object schema) {
+        return object("type", "object", "properties", object(field, schema));
+    }
+
+    private static Object reference(String name) {
+        return object("$ref", "#/components/schemas/" + name);
+    }
+
+    private static Object type(String name) {
+        return object("type", name);
+    }
+
+    /** Builds a JSON object from alternating names and values, preserving their order. */
+    private static Object object(Object... members) {
+        Map<Object, Object> object = new LinkedHashMap<>();
+        for (int i = 0; i < members.length; i += 2) {
+            object.put(members[i], members[i + 1]);
         }
-        return type;
+        return object;
     }
 }

@@ -26,7 +26,7 @@ import java.util.concurrent.Executor;
  * The gRPC method behind a gateway path, with the handler and settings that serve it.
  *
  * @param maxMessageBytes the maximum size of a request, as protobuf
- * @param conversions converts large messages to and from JSON
+ * @param conversionExecutor converts large messages to and from JSON
  */
 record Route(
         MethodDescriptor<?, ?> method,

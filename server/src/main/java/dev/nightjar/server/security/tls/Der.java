@@ -13,7 +13,7 @@ import java.util.HexFormat;
 import java.util.List;
 
 /** A minimal ASN.1 DER encoder and parser for keys and certificates. */
-public final class Der {
+final class Der {
     static final int INTEGER = 0x02;
     static final int BIT_STRING = 0x03;
     static final int OCTET_STRING = 0x04;
@@ -25,7 +25,7 @@ public final class Der {
     /** The context-specific constructed tag {@code [0]}; add n for {@code [n]}. */
     static final int CONTEXT_TAG = 0xa0;
 
-    public static final byte[] NULL = {5, 0};
+    static final byte[] NULL = {5, 0};
 
     private Der() {}
 
@@ -46,7 +46,7 @@ public final class Der {
         return Arrays.copyOf(out.array(), out.position());
     }
 
-    public static byte[] sequence(byte[]... parts) {
+    static byte[] sequence(byte[]... parts) {
         return value(SEQUENCE, parts);
     }
 
@@ -55,7 +55,7 @@ public final class Der {
     }
 
     /** Encodes an object identifier, given its content bytes in hexadecimal. */
-    public static byte[] oid(String hex) {
+    static byte[] oid(String hex) {
         return value(OBJECT_IDENTIFIER, HexFormat.of().parseHex(hex));
     }
 

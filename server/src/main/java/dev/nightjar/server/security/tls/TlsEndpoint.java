@@ -55,7 +55,7 @@ public final class TlsEndpoint implements WireTls {
 
     @FunctionalInterface
     private interface ContextLoader {
-        SslContext of(TlsContextFactory factory) throws TlsFilesException;
+        SslContext load(TlsContextFactory factory) throws TlsFilesException;
     }
 
     private final TlsContextFactory factory;
@@ -78,7 +78,7 @@ public final class TlsEndpoint implements WireTls {
         usesDns = config.clients().fromTheirAddress();
         this.side = side;
         List<?> version = factory.version();
-        current = new LoadedContext(version, loader.of(factory));
+        current = new LoadedContext(version, loader.load(factory));
     }
 
     /**
@@ -152,7 +152,7 @@ public final class TlsEndpoint implements WireTls {
         SslContext context = current.context();
         if (!version.equals(current.version())) {
             try {
-                context = loader.of(factory);
+                context = loader.load(factory);
                 LOG.info("reloaded TLS files");
             } catch (TlsFilesException e) {
                 LOG.atWarn()

@@ -104,8 +104,8 @@ public final class Passwords {
     }
 
     /**
-     * Returns the request without what cannot affect {@link #check}, so that a queued login holds little memory:
-     * bcrypt ignores the end of a long password, and the name of an unknown user is only logged.
+     * Strips the parts of a login request that cannot affect {@link #check}, so that a queued login holds little
+     * memory. Bcrypt ignores the end of a long password, and the name of an unknown user is only logged.
      */
     public static AuthenticateRequest trim(AuthView view, AuthenticateRequest request) {
         String name = request.getName();

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * <ol>
  *   <li>The member that received the request calls {@link #refusal} and {@link #newPrefix}, and proposes the user name
  *       and the prefix, never the password.
- *   <li>Every member applies the entry and calls {@link #loggedIn} with the token {@code <prefix>.<log index>}.
+ *   <li>Every member applies the entry and calls {@link #onLogin} with the token {@code <prefix>.<log index>}.
  *   <li>The receiving member calls {@link #issue} and returns the result to the client.
  * </ol>
  */
@@ -62,7 +62,7 @@ public sealed interface Tokens extends LoginObserver
      * Returns the token for the client. Signing may take a millisecond or two.
      *
      * @param authRevision the auth revision at which the password was verified
-     * @param replicatedToken the token passed to {@link #loggedIn}
+     * @param replicatedToken the token passed to {@link #onLogin}
      */
     String issue(String user, long authRevision, String replicatedToken);
 
@@ -85,7 +85,7 @@ public sealed interface Tokens extends LoginObserver
     /**
      * Rejects all logins. Selected by an empty {@code --auth-token}, for clusters that use only client certificates.
      */
-    static final class NopTokenProvider implements Tokens {
+    final class NopTokenProvider implements Tokens {
         @Override
         public ApiError refusal() {
             return ApiError.AUTH_FAILED;

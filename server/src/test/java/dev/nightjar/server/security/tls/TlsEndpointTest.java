@@ -214,7 +214,7 @@ final class TlsEndpointTest {
     }
 
     @Test
-    void an_intermediate_that_is_limited_to_servers_cannot_issue_client_certificates() throws Exception {
+    void server_only_intermediate_cannot_issue_client_certificates() throws Exception {
         flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         serve();
         X509Bundle limited = intermediate().addExtendedKeyUsageServerAuth().buildIssuedBy(authority);
@@ -224,7 +224,7 @@ final class TlsEndpointTest {
     /** An Ed25519 authority selects the JDK provider. */
     @ParameterizedTest
     @CsvSource({"ecp256, TLSv1.2", "ecp256, TLSv1.3", "ed25519, TLSv1.2", "ed25519, TLSv1.3"})
-    void a_session_cannot_be_resumed_after_its_authority_has_expired(CertificateBuilder.Algorithm key, String protocol)
+    void session_cannot_be_resumed_after_its_ca_has_expired(CertificateBuilder.Algorithm key, String protocol)
             throws Exception {
         X509Bundle expiring = intermediate()
                 .subject("CN=expiring")
@@ -318,7 +318,7 @@ final class TlsEndpointTest {
     }
 
     @Test
-    void client_cert_auth_alone_trusts_the_runtimes_authorities() throws Exception {
+    void client_cert_auth_without_a_ca_uses_the_system_trust_store() throws Exception {
         flags.put("client-cert-auth", "true");
         serve();
         assertRejected(null, "error=");
