@@ -4,10 +4,11 @@
  */
 package dev.nightjar.consensus.log;
 
-import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.common.fs.FileWindow;
 import dev.nightjar.consensus.LogCorruptException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.function.Consumer;
 
 /**
@@ -30,7 +31,7 @@ final class SegmentRecovery {
     private final Segment segment;
     private final String fileName;
     private final Consumer<LogRecord> listener;
-    private final Window window;
+    private final FileWindow window = new FileWindow(ByteOrder.BIG_ENDIAN);
     private long previousTerm;
     private int previousGroup = SegmentHeader.BYTES;
 
@@ -40,7 +41,7 @@ final class SegmentRecovery {
         this.fileName = fileName;
         this.previousTerm = previousTerm;
         this.listener = listener;
-        this.window = new Window(segment.file);
+        window.open(segment.file, fileName);
     }
 
     /** Scans the segment and truncates a torn tail. Returns the term of the last record seen so far. */
@@ -66,125 +67,51 @@ final class SegmentRecovery {
     }
 
     private void acceptRecord(long offset, int size) throws IOException {
-        ByteBuffer buffer = window.buffer();
-        int indexOf = window.indexOf(offset);
+        ByteBuffer buffer = window.seek(offset, size);
+        int start = buffer.position();
         long expected = segment.lastIndex() + 1;
-        long index = LogRecord.indexAt(buffer, indexOf);
-        long term = LogRecord.termAt(buffer, indexOf);
-        int group = LogRecord.groupAt(buffer, indexOf);
+        long index = LogRecord.indexAt(buffer, start);
+        long term = LogRecord.termAt(buffer, start);
+        int group = LogRecord.groupAt(buffer, start);
         if (index != expected || term < previousTerm || (group != offset && group != previousGroup)) {
             throw new LogCorruptException(
                     fileName, offset, "expected entry " + expected + ", found entry " + index + " of term " + term);
         }
         previousTerm = term;
         previousGroup = group;
-        if (LogRecord.typeAt(buffer, indexOf) != LogRecord.COMMAND) {
-            listener.accept(LogRecord.decode(buffer, indexOf));
+        if (LogRecord.typeAt(buffer, start) != LogRecord.COMMAND) {
+            listener.accept(LogRecord.decode(buffer, start));
         }
         segment.addRecord((int) offset, size);
     }
 
     /** Returns the size of the valid record at {@code offset}, or 0 if there is none. */
     private int recordSizeAt(long offset) throws IOException {
-        if (!window.ensureAvailable(offset, LogRecord.HEADER_BYTES)) {
+        if (offset + LogRecord.HEADER_BYTES > window.size()) {
             return 0;
         }
-        int length = window.buffer().getInt(window.indexOf(offset));
-        if (!LogRecord.isValidLength(length) || !window.ensureAvailable(offset, LogRecord.PREFIX_BYTES + length)) {
+        int length = window.seek(offset, LogRecord.HEADER_BYTES).getInt();
+        int size = LogRecord.PREFIX_BYTES + length;
+        if (!LogRecord.isValidLength(length) || offset + size > window.size()) {
             return 0;
         }
-        return LogRecord.hasValidChecksum(window.buffer(), window.indexOf(offset))
-                ? LogRecord.PREFIX_BYTES + length
-                : 0;
+        ByteBuffer buffer = window.seek(offset, size);
+        return LogRecord.hasValidChecksum(buffer, buffer.position()) ? size : 0;
     }
 
     /** Returns the offset of a valid record whose group starts after {@code invalidOffset}, or -1. */
     private long findLaterGroup(long invalidOffset) throws IOException {
         long lowest = segment.lastIndex() + 1;
-        long highest = lowest + (window.fileSize() - invalidOffset) / LogRecord.HEADER_BYTES;
-        for (long indexOf = invalidOffset + 1; window.ensureAvailable(indexOf, LogRecord.HEADER_BYTES); indexOf++) {
-            ByteBuffer buffer = window.buffer();
-            int i = window.indexOf(indexOf);
-            long index = LogRecord.indexAt(buffer, i);
-            boolean candidate = index > lowest
-                    && index <= highest
-                    && LogRecord.groupAt(buffer, i) > invalidOffset
-                    && LogRecord.groupAt(buffer, i) <= indexOf;
-            if (candidate && recordSizeAt(indexOf) > 0) {
-                return indexOf;
+        long highest = lowest + (window.size() - invalidOffset) / LogRecord.HEADER_BYTES;
+        for (long offset = invalidOffset + 1; offset + LogRecord.HEADER_BYTES <= window.size(); offset++) {
+            ByteBuffer buffer = window.seek(offset, LogRecord.HEADER_BYTES);
+            long index = LogRecord.indexAt(buffer, buffer.position());
+            int group = LogRecord.groupAt(buffer, buffer.position());
+            boolean candidate = index > lowest && index <= highest && group > invalidOffset && group <= offset;
+            if (candidate && recordSizeAt(offset) > 0) {
+                return offset;
             }
         }
         return -1;
-    }
-
-    /** A sliding window over a file, filled by large sequential reads. */
-    private static final class Window {
-        private static final int READ_BYTES = 1 << 20;
-        private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(4096);
-
-        private final FileHandle file;
-        private final long fileSize;
-        private ByteBuffer buffer;
-
-        /** File offset of the buffer's first byte. */
-        private long start;
-
-        Window(FileHandle file) throws IOException {
-            this.file = file;
-            this.fileSize = file.size();
-            this.buffer = ByteBuffer.allocateDirect(READ_BYTES).limit(0);
-        }
-
-        long fileSize() {
-            return fileSize;
-        }
-
-        /** Loads {@code [offset, offset + bytes)} into the buffer. Returns false if the file is too short. */
-        boolean ensureAvailable(long offset, int bytes) throws IOException {
-            if (offset + bytes > fileSize) {
-                return false;
-            }
-            if (offset < start || offset + bytes > start + buffer.limit()) {
-                load(offset, bytes);
-            }
-            return true;
-        }
-
-        ByteBuffer buffer() {
-            return buffer;
-        }
-
-        /** Converts a file offset to an index into {@link #buffer}. */
-        int indexOf(long offset) {
-            return (int) (offset - start);
-        }
-
-        boolean isZeroFrom(long offset) throws IOException {
-            for (long indexOf = offset; indexOf < fileSize; ) {
-                ensureAvailable(indexOf, 1);
-                int i = indexOf(indexOf);
-                int bytes = Math.min(ZEROS.limit(), buffer.limit() - i);
-                if (buffer.slice(i, bytes).mismatch(ZEROS.slice(0, bytes)) >= 0) {
-                    return false;
-                }
-                indexOf += bytes;
-            }
-            return true;
-        }
-
-        private void load(long offset, int bytes) throws IOException {
-            if (bytes > buffer.capacity()) {
-                buffer = ByteBuffer.allocateDirect(bytes + READ_BYTES);
-            }
-            buffer.clear();
-            int expected = (int) Math.min(buffer.capacity(), fileSize - offset);
-            buffer.limit(expected);
-            int read = file.readFully(buffer, offset);
-            if (read < expected) {
-                throw new IOException("file shrank while it was read");
-            }
-            buffer.flip();
-            start = offset;
-        }
     }
 }

@@ -4,12 +4,17 @@
  */
 package dev.nightjar.consensus.log;
 
+import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.common.fs.ForwardingFileSystem;
+import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import dev.nightjar.consensus.LogCheck;
 import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.LogObserver;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -294,13 +299,13 @@ public final class SegmentedLog implements Closeable {
         return all[all.length - 1];
     }
 
-    private void mutate(Mutation mutate) throws IOException {
+    private void mutate(Mutation mutation) throws IOException {
         Throwable earlier = failure;
         if (earlier != null) {
             throw new IOException("the log has already failed", earlier);
         }
         try {
-            mutate.run();
+            mutation.run();
         } catch (IOException | RuntimeException | Error e) {
             failure = e;
             throw e;
@@ -318,5 +323,39 @@ public final class SegmentedLog implements Closeable {
         for (Segment segment : segments) {
             segment.close();
         }
+    }
+
+    /** Lets log recovery run without changing anything: truncations and deletions are reported instead of executed. */
+    private static final class DryRunFileSystem extends ForwardingFileSystem {
+        private final Consumer<LogCheck.Repair> repairs;
+
+        DryRunFileSystem(Consumer<LogCheck.Repair> repairs) {
+            super(new ReadOnlyFileSystem(FileSystem.real()));
+            this.repairs = repairs;
+        }
+
+        @Override
+        public FileHandle open(Path path, OpenMode mode) throws IOException {
+            if (mode.creates()) {
+                throw new NoSuchFileException(String.valueOf(path.getParent()), null, "no Raft log found");
+            }
+            return new ForwardingFile(path, delegate.open(path, mode)) {
+                @Override
+                public void setSize(long bytes) {
+                    repairs.accept(new LogCheck.Repair(path.toString(), bytes, "torn write"));
+                }
+
+                @Override
+                public void sync() {}
+            };
+        }
+
+        @Override
+        public void delete(Path path) {
+            repairs.accept(new LogCheck.Repair(path.toString(), 0, "obsolete segment"));
+        }
+
+        @Override
+        public void syncDirectory(Path directory) {}
     }
 }

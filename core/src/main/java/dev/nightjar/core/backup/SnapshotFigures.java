@@ -59,16 +59,16 @@ public record SnapshotFigures(long hash, long revision, long keys, long sizeByte
 
     /** Applies a change to the key set and returns its revision. */
     private static long applyChange(KeySet keys, byte[] key, MemorySegment value) throws IOException {
-        RevisionKey applyChange = RevisionKey.parse(key);
+        RevisionKey change = RevisionKey.parse(key);
         byte[] changedKey = ProtoParser.parse(KeyValue.parser(), value.asByteBuffer())
                 .getKey()
                 .toByteArray();
-        if (applyChange.tombstone()) {
+        if (change.tombstone()) {
             keys.remove(changedKey);
         } else {
             keys.add(changedKey);
         }
-        return applyChange.revision();
+        return change.revision();
     }
 
     /**

@@ -197,10 +197,8 @@ public final class StoreRestore {
         if (bumpedRevision != 0) {
             target.store.putRaisedRevision(bumpedRevision);
         }
-        source.read(
-                Buckets.LEASE,
-                (id, restoreLease) -> target.restoreLease(Buckets.copyValue(Buckets.LEASE, restoreLease)));
-        source.read(Buckets.ALARM, (restoreAlarm, nothing) -> target.restoreAlarm(restoreAlarm));
+        source.read(Buckets.LEASE, (id, lease) -> target.restoreLease(Buckets.copyValue(Buckets.LEASE, lease)));
+        source.read(Buckets.ALARM, (alarm, _) -> target.restoreAlarm(alarm));
         target.registries.auth().restore(readAuth(source));
         for (String bucket : source.buckets()) {
             if (!RESTORED_BUCKETS.contains(bucket)) {
@@ -231,10 +229,10 @@ public final class StoreRestore {
 
     private static <T extends Message> List<T> readMessages(Database database, String bucket, Parser<T> parser)
             throws IOException {
-        List<T> readMessages = new ArrayList<>();
+        List<T> messages = new ArrayList<>();
         database.read(bucket, (name, value) -> {
             try {
-                readMessages.add(ProtoParser.parse(parser, Buckets.copyValue(bucket, value)));
+                messages.add(ProtoParser.parse(parser, Buckets.copyValue(bucket, value)));
             } catch (InvalidProtocolBufferException e) {
                 throw new MalformedDatabaseException(
                         "the file is damaged: \"" + new String(name, StandardCharsets.UTF_8) + "\" in bucket \""
@@ -242,7 +240,7 @@ public final class StoreRestore {
                         e);
             }
         });
-        return readMessages;
+        return messages;
     }
 
     /** The leases, alarms and members of a store that is being restored. Not thread-safe. */
@@ -270,8 +268,8 @@ public final class StoreRestore {
             this.term = term;
         }
 
-        void restoreLease(byte[] restoreLease) throws IOException {
-            StoredLease stored = StoredLease.parse(restoreLease);
+        void restoreLease(byte[] lease) throws IOException {
+            StoredLease stored = StoredLease.parse(lease);
             long id = stored.id();
             long ttl = stored.ttlSeconds();
             if (id == 0 || ttl <= 0 || ttl > CLOCK_SECONDS) {
@@ -286,8 +284,8 @@ public final class StoreRestore {
             }
         }
 
-        void restoreAlarm(byte[] restoreAlarm) throws IOException {
-            AlarmMember raised = ProtoParser.parse(AlarmMember.parser(), restoreAlarm);
+        void restoreAlarm(byte[] alarm) throws IOException {
+            AlarmMember raised = ProtoParser.parse(AlarmMember.parser(), alarm);
             var _ = registries
                     .alarms()
                     .apply(AlarmRequest.newBuilder()
@@ -298,8 +296,8 @@ public final class StoreRestore {
         }
 
         /** Adds a member of the new cluster. The members in the backup are not restored. */
-        public void member(Member addMember) {
-            registries.members().set(addMember);
+        public void member(Member member) {
+            registries.members().set(member);
         }
 
         /** Commits what has been restored so far. */

@@ -124,12 +124,12 @@ public final class DatabaseImage {
         /** Encodes a bucket header. An empty bucket has an inline leaf instead of a root page. */
         private static byte[] bucketHeader(long firstPage) {
             int length = Page.BUCKET_HEADER_BYTES + (firstPage == 0 ? Page.HEADER_BYTES : 0);
-            ByteBuffer bucketHeader = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
-            bucketHeader.putLong(0, firstPage);
+            ByteBuffer header = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
+            header.putLong(0, firstPage);
             if (firstPage == 0) {
-                bucketHeader.putShort(Page.BUCKET_HEADER_BYTES + Page.FLAGS, (short) Page.LEAF);
+                header.putShort(Page.BUCKET_HEADER_BYTES + Page.FLAGS, (short) Page.LEAF);
             }
-            return bucketHeader.array();
+            return header.array();
         }
 
         /** Returns the meta page. Valid after the last step. */

@@ -104,7 +104,7 @@ final class PageWriter {
      *
      * @param elementBytes total size of the elements
      */
-    long page(int flags, List<Pair> elements, long elementBytes) {
+    long writePage(int flags, List<Pair> elements, long elementBytes) {
         long id = nextId;
         long count = Math.ceilDiv(Page.HEADER_BYTES + elementBytes, PAGE_BYTES);
         nextId += count;
@@ -112,12 +112,12 @@ final class PageWriter {
             int start = reserve(Math.toIntExact(count * PAGE_BYTES));
             writeHeader(start, id, flags, elements.size());
             buffer.putInt(start + Page.OVERFLOW, (int) count - 1);
-            elements(flags, start + Page.HEADER_BYTES, elements);
+            writeElements(flags, start + Page.HEADER_BYTES, elements);
         }
         return id;
     }
 
-    private void elements(int flags, int start, List<Pair> elements) {
+    private void writeElements(int flags, int start, List<Pair> elements) {
         int pos = start;
         int data = start + Page.ELEMENT_BYTES * elements.size();
         for (Pair element : elements) {

@@ -85,7 +85,7 @@ final class TreeWriter {
     /** Writes the page that is held back, if any, and adds it to its parent. */
     private void writeFull(int height, Level level) {
         if (!level.full.isEmpty()) {
-            long id = pages.page(level.flags, level.full, level.fullBytes);
+            long id = pages.writePage(level.flags, level.full, level.fullBytes);
             byte[] firstKey = level.full.getFirst().key();
             level.full.clear();
             add(height + 1, new PageWriter.Child(firstKey, id));
@@ -103,7 +103,7 @@ final class TreeWriter {
                 level.full = new ArrayList<>();
             }
             writeFull(height, level);
-            long id = pages.page(level.flags, level.open, level.openBytes);
+            long id = pages.writePage(level.flags, level.open, level.openBytes);
             if (height == levels.size() - 1) {
                 return id;
             }

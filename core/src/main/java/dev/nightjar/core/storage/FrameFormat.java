@@ -4,6 +4,8 @@
  */
 package dev.nightjar.core.storage;
 
+import dev.nightjar.common.fs.FileWindow;
+import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -87,6 +89,16 @@ public final class FrameFormat {
                 : readHeader(buffer(memory, offset, HEADER_BYTES), origin);
     }
 
+    /** Returns the header at an offset of the window's file, or null if it is invalid or has another origin. */
+    public static @Nullable Header readHeader(FileWindow window, long offset, long storeId, int fileId)
+            throws IOException {
+        ByteBuffer buffer = window.seek(offset, HEADER_BYTES);
+        // Recovery tries every offset, so rule most of them out before allocating.
+        return buffer.remaining() < HEADER_BYTES || buffer.getInt(buffer.position()) != MAGIC
+                ? null
+                : readHeader(buffer, new Origin(storeId, RecordAddress.of(fileId, offset)));
+    }
+
     /** Returns the header at the buffer's position, or null if it is invalid or has another origin. */
     public static @Nullable Header readHeader(ByteBuffer buffer, Origin origin) {
         int pos = buffer.position();
@@ -111,14 +123,8 @@ public final class FrameFormat {
         return new Header(length, count, info, buffer.getLong(pos + SYNCED));
     }
 
-    /** Returns whether the payload matches its checksum and consists of well-formed records. */
-    public static boolean isPayloadValid(MemorySegment memory, long offset, Header header) {
-        return offset + header.totalBytes() <= memory.byteSize()
-                && isPayloadValid(buffer(memory, offset, header.totalBytes()), header, false);
-    }
-
     /**
-     * Validates the payload of the frame at the buffer's position.
+     * Returns whether the payload of the frame at the buffer's position matches its checksum and is well-formed.
      *
      * @param checksumOnly skips the record structure, for bytes that have been validated before
      */

@@ -104,7 +104,7 @@ public final class IndexSnapshotFormat {
             for (SealedSegment segment : sealed.values()) {
                 sealedBytes += Integer.BYTES + segment.encodedBytes();
             }
-            ByteBuffer bytes = IndexSnapshotFormat.allocate(FIXED_BYTES + usage.size() * USAGE_BYTES + sealedBytes);
+            ByteBuffer bytes = allocate(FIXED_BYTES + usage.size() * USAGE_BYTES + sealedBytes);
             bytes.putLong(storeId)
                     .putInt(checksum)
                     .putLong(position)
@@ -112,10 +112,10 @@ public final class IndexSnapshotFormat {
                     .putLong(indexCompactedRevision)
                     .putLong(liveRowsAddress);
             bytes.putInt(usage.size());
-            usage.forEach((fileId, account) -> bytes.putInt(fileId)
-                    .putLong(account.rowBytes)
-                    .putLong(account.releasedPuts)
-                    .putLong(account.releasedTombstones));
+            usage.forEach((fileId, counters) -> bytes.putInt(fileId)
+                    .putLong(counters.rowBytes)
+                    .putLong(counters.releasedPuts)
+                    .putLong(counters.releasedTombstones));
             bytes.putInt(sealed.size());
             sealed.forEach((fileId, segment) -> segment.encode(bytes.putInt(fileId)));
             return bytes.flip();
@@ -155,8 +155,7 @@ public final class IndexSnapshotFormat {
         static final int BYTES = 5 * Long.BYTES;
 
         ByteBuffer encode() {
-            return last.encode(IndexSnapshotFormat.allocate(BYTES).putLong(syncedPosition))
-                    .flip();
+            return last.encode(allocate(BYTES).putLong(syncedPosition)).flip();
         }
 
         static SnapshotFooter decode(ByteBuffer bytes) {

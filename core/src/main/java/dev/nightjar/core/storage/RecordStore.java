@@ -84,16 +84,15 @@ public interface RecordStore extends AutoCloseable {
      * Writes a durable copy of the log, at least up to the last {@link #cut}, into an empty directory on the same file
      * system.
      */
-    void checkpoint(Path directory) throws IOException;
+    default void checkpoint(Path directory) throws IOException {
+        beginCheckpoint(directory).complete();
+    }
 
     /**
      * Like {@link #checkpoint}, but only fixes the content and leaves the fsyncs to the result. If the apply thread
      * calls it right after {@link #cut}, the checkpoint ends exactly there.
      */
-    default PendingCheckpoint beginCheckpoint(Path directory) throws IOException {
-        checkpoint(directory);
-        return () -> {};
-    }
+    PendingCheckpoint beginCheckpoint(Path directory) throws IOException;
 
     /** A checkpoint whose content is fixed. */
     interface PendingCheckpoint {

@@ -214,7 +214,7 @@ class BackupTest {
         Database.open(backUp())
                 .read(
                         "members_removed",
-                        (id, said) -> removed.add(new String(id, UTF_8) + " " + UTF_8.decode(said.asByteBuffer())));
+                        (id, value) -> removed.add(new String(id, UTF_8) + " " + UTF_8.decode(value.asByteBuffer())));
         assertThat(removed).containsExactly("ffffffffffffffff removed");
     }
 

@@ -168,7 +168,7 @@ public final class MemoryRecordStore implements RecordStore {
     public void cut() {}
 
     @Override
-    public void checkpoint(Path directory) {
+    public PendingCheckpoint beginCheckpoint(Path directory) {
         throw new UnsupportedOperationException("there are no files");
     }
 

@@ -148,31 +148,31 @@ final class IndexSnapshotManager {
 
     /** Returns the usage of the segments up to a position; {@code rowBytes} is that of the last one at the position. */
     private static Map<Integer, SnapshotHeader.Usage> usageUpTo(SegmentTable table, long position, long rowBytes) {
-        Map<Integer, SnapshotHeader.Usage> usageUpTo = new HashMap<>();
+        Map<Integer, SnapshotHeader.Usage> usage = new HashMap<>();
         int last = table.indexOfSequence(RecordAddress.sequence(position));
         for (int i = 0; i <= last; i++) {
             Segment segment = table.get(i);
             SnapshotHeader.Usage current = segment.usage().counters();
-            usageUpTo.put(
+            usage.put(
                     segment.header().fileId(),
                     i < last
                             ? current
                             : new SnapshotHeader.Usage(rowBytes, current.releasedPuts(), current.releasedTombstones()));
         }
-        return usageUpTo;
+        return usage;
     }
 
     /** Returns the sealed segments before the one that contains a position. */
     private static Map<Integer, SealedSegment> sealedBefore(SegmentTable table, long position) {
-        Map<Integer, SealedSegment> sealedBefore = new HashMap<>();
+        Map<Integer, SealedSegment> sealed = new HashMap<>();
         for (int i = 0; i < table.indexOfSequence(RecordAddress.sequence(position)); i++) {
             SealedSegment scanResult =
                     table.get(i).scanResult(table.get(i + 1).header().before());
             if (scanResult != null) {
-                sealedBefore.put(table.get(i).header().fileId(), scanResult);
+                sealed.put(table.get(i).header().fileId(), scanResult);
             }
         }
-        return sealedBefore;
+        return sealed;
     }
 
     /** Starts an index snapshot of the log up to {@code tail}. The caller holds a reference to the table. */

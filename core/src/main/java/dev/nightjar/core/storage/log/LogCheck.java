@@ -4,7 +4,10 @@
  */
 package dev.nightjar.core.storage.log;
 
+import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.common.fs.FileWindow;
 import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameFormat;
@@ -16,8 +19,7 @@ import dev.nightjar.core.storage.log.SegmentScanner.Flaw;
 import dev.nightjar.core.storage.segment.SegmentHeader;
 import dev.nightjar.core.storage.segment.SegmentName;
 import java.io.IOException;
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
+import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,6 +40,7 @@ public final class LogCheck {
     private final Consumer<CheckResult> report;
     private final List<SegmentCheck> checks = new ArrayList<>();
     private final List<Finding> reported = new ArrayList<>();
+    private final FileWindow window = new FileWindow(ByteOrder.LITTLE_ENDIAN);
     private long syncedPosition;
 
     private LogCheck(FileSystem files, Path directory, long syncedPosition, Consumer<CheckResult> report) {
@@ -84,17 +87,17 @@ public final class LogCheck {
      *
      * @return its applied index, or 0 if the manifest is unreadable
      */
-    public static long checkCheckpoint(FileSystem files, Path checkCheckpoint, Consumer<CheckResult> report)
+    public static long checkCheckpoint(FileSystem files, Path checkpoint, Consumer<CheckResult> report)
             throws IOException {
         FileSystem readOnly = new ReadOnlyFileSystem(files);
         Checkpoint manifest;
         try {
-            manifest = Checkpoint.read(readOnly, checkCheckpoint);
+            manifest = Checkpoint.read(readOnly, checkpoint);
         } catch (CorruptStoreException e) {
-            report.accept(new CheckResult(name(checkCheckpoint), "a checkpoint", List.of(Finding.of(e))));
+            report.accept(new CheckResult(name(checkpoint), "a checkpoint", List.of(Finding.of(e))));
             return 0;
         }
-        new LogCheck(readOnly, checkCheckpoint, manifest.endPosition(), report).checkCheckpoint(manifest);
+        new LogCheck(readOnly, checkpoint, manifest.endPosition(), report).checkCheckpoint(manifest);
         return manifest.last().appliedIndex();
     }
 
@@ -105,9 +108,9 @@ public final class LogCheck {
     private @Nullable StoredLog checkLog() throws IOException {
         try {
             checkSegments();
-            StoredLog checkLog = StoredLog.openData(files, directory);
-            reportResult("log", "applied up to " + describe(checkLog.last()), unreported(checkLog.findings()));
-            return checkLog;
+            StoredLog log = StoredLog.openData(files, directory);
+            reportResult("log", "applied up to " + describe(log.last()), unreported(log.findings()));
+            return log;
         } catch (CorruptStoreException e) {
             reportResult("log", "as a whole", unreported(List.of(Finding.of(e))));
             return null;
@@ -151,7 +154,11 @@ public final class LogCheck {
                 // Superseded by the preceding merged segment.
                 continue;
             }
-            SegmentCheck check = SegmentCheck.check(files, directory, name, storeId);
+            SegmentCheck check = new SegmentCheck(name, name.in(directory), window);
+            try (FileHandle file = files.open(check.path, OpenMode.READ)) {
+                window.open(file, check.path.toString());
+                check.run(storeId);
+            }
             checks.add(check);
             syncedPosition = Math.max(syncedPosition, check.syncedPosition);
             SegmentHeader header = check.header;
@@ -200,6 +207,7 @@ public final class LogCheck {
 
         private final SegmentName name;
         private final Path path;
+        private final FileWindow window;
         private final List<Flaw> flaws = new ArrayList<>();
         private @Nullable SegmentHeader header;
         private FrameInfo last = FrameInfo.FRESH;
@@ -207,33 +215,25 @@ public final class LogCheck {
         private long end = SegmentHeader.BYTES;
         private long syncedPosition;
 
-        private SegmentCheck(SegmentName name, Path path) {
+        SegmentCheck(SegmentName name, Path path, FileWindow window) {
             this.name = name;
             this.path = path;
+            this.window = window;
         }
 
         /** @param storeId the expected store ID, or 0 to accept the one in the header */
-        static SegmentCheck check(FileSystem files, Path directory, SegmentName name, long storeId) throws IOException {
-            Path path = name.in(directory);
-            SegmentCheck check = new SegmentCheck(name, path);
-            try (Arena arena = Arena.ofConfined()) {
-                check.read(Recovery.readFile(files, path, arena), storeId);
-            }
-            return check;
-        }
-
-        private void read(MemorySegment content, long storeId) throws IOException {
-            SegmentHeader findings = SegmentHeader.decode(content, path);
-            if (findings == null) {
+        void run(long storeId) throws IOException {
+            SegmentHeader found = SegmentHeader.decode(window.seek(0, SegmentHeader.BYTES), path);
+            if (found == null) {
                 flaws.add(new Flaw(0, "the segment header is damaged or foreign"));
-            } else if (!SegmentName.of(findings).equals(name)) {
-                flaws.add(new Flaw(0, "the segment header belongs to " + SegmentName.of(findings)));
-            } else if (storeId != 0 && findings.storeId() != storeId) {
+            } else if (!SegmentName.of(found).equals(name)) {
+                flaws.add(new Flaw(0, "the segment header belongs to " + SegmentName.of(found)));
+            } else if (storeId != 0 && found.storeId() != storeId) {
                 flaws.add(new Flaw(0, "the segment belongs to another store"));
             } else {
-                header = findings;
-                syncedPosition = findings.syncedPosition();
-                last = findings.before();
+                header = found;
+                syncedPosition = found.syncedPosition();
+                last = found.before();
             }
             if (name.merged()) {
                 // Only durable segments are merged, so everything before this one was durable too.
@@ -241,33 +241,35 @@ public final class LogCheck {
             }
             long origin = header == null ? storeId : header.storeId();
             if (origin != 0) {
-                frames(content, origin);
+                checkFrames(origin);
             }
             if (header != null && header.isMerged() && flaws.isEmpty() && end != header.length()) {
                 flaws.add(new Flaw(end, "the end is missing"));
             }
         }
 
-        private void frames(MemorySegment content, long storeId) {
-            long offset = SegmentHeader.BYTES;
-            while (offset < content.byteSize()) {
-                FrameFormat.Header frame = FrameFormat.readHeader(content, offset, origin(storeId, offset));
+        private void checkFrames(long storeId) throws IOException {
+            boolean searching = false; // for the next valid frame header, after an invalid one
+            for (long offset = SegmentHeader.BYTES; offset < window.size(); ) {
+                FrameFormat.Header frame = FrameFormat.readHeader(window, offset, storeId, name.fileId());
                 if (frame != null) {
-                    offset = frame(content, offset, frame);
-                } else if (Recovery.isZero(content, offset)) {
+                    checkFrame(offset, frame);
+                    offset += frame.totalBytes();
+                } else if (searching) {
+                    offset++;
+                } else if (window.isZeroFrom(offset)) {
                     return;
                 } else {
-                    flaws.add(new Flaw(offset, "the frame header is damaged"));
-                    offset = next(content, offset + 1, storeId);
+                    flaws.add(new Flaw(offset++, "the frame header is damaged"));
                 }
+                searching = frame == null;
             }
         }
 
-        /** Checks a frame and returns the offset after it. */
-        private long frame(MemorySegment content, long offset, FrameFormat.Header frame) {
+        private void checkFrame(long offset, FrameFormat.Header frame) throws IOException {
             syncedPosition = Math.max(syncedPosition, frame.syncedPosition());
             FrameInfo info = frame.info();
-            if (!FrameFormat.isPayloadValid(content, offset, frame)) {
+            if (!FrameFormat.isPayloadValid(window.seek(offset, frame.totalBytes()), frame, false)) {
                 flaws.add(new Flaw(offset, "the frame does not match its checksum"));
             } else if (info.revision() < last.revision() || info.appliedIndex() < last.appliedIndex()) {
                 flaws.add(new Flaw(offset, "the frame is older than the one before"));
@@ -276,21 +278,6 @@ public final class LogCheck {
                 last = info;
                 end = offset + frame.totalBytes();
             }
-            return offset + frame.totalBytes();
-        }
-
-        /** Returns the offset of the next valid frame header, or the file size if there is none. */
-        private long next(MemorySegment content, long from, long storeId) {
-            for (long offset = from; offset <= content.byteSize() - FrameFormat.HEADER_BYTES; offset++) {
-                if (FrameFormat.readHeader(content, offset, origin(storeId, offset)) != null) {
-                    return offset;
-                }
-            }
-            return content.byteSize();
-        }
-
-        private FrameFormat.Origin origin(long storeId, long offset) {
-            return new FrameFormat.Origin(storeId, RecordAddress.of(name.fileId(), offset));
         }
     }
 }

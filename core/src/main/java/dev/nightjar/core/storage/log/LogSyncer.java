@@ -114,7 +114,7 @@ final class LogSyncer {
     }
 
     /** Turns later syncs into no-ops, after another log has replaced this one. The caller holds the lock. */
-    void end() {
+    void markReplaced() {
         replaced = true;
     }
 

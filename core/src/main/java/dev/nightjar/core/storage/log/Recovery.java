@@ -7,6 +7,7 @@ package dev.nightjar.core.storage.log;
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.common.fs.FileWindow;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameFormat;
 import dev.nightjar.core.storage.FrameInfo;
@@ -20,8 +21,7 @@ import dev.nightjar.core.storage.segment.Segment;
 import dev.nightjar.core.storage.segment.SegmentHeader;
 import dev.nightjar.core.storage.segment.SegmentName;
 import java.io.IOException;
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
+import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -51,13 +51,8 @@ final class Recovery {
 
     private static final Logger LOG = LoggerFactory.getLogger(Recovery.class);
 
-    private static final MemorySegment ZEROS = MemorySegment.ofArray(new long[512]);
-
     private static final String CORRUPTION_MARKER = "corrupt";
     private static final String MARKER_SYNCED = "synced";
-
-    /** A single read is limited to less than 2 GiB. */
-    static final int MAX_READ_BYTES = 64 << 20;
 
     private final FileSystem files;
     private final Path directory;
@@ -262,12 +257,8 @@ final class Recovery {
         Path path = scan.path();
         long position = RecordAddress.position(scan.name().firstSequence(), 0);
         if (scan.segment() == null) {
-            return new Damage(
-                    position,
-                    null,
-                    path,
-                    0,
-                    scan.flaw() == null ? "no header" : scan.flaw().description());
+            Flaw flaw = scan.flaw();
+            return new Damage(position, null, path, 0, flaw == null ? "no header" : flaw.description());
         }
         SegmentHeader header = scan.segment().header();
         if (segments.isEmpty()) {
@@ -299,8 +290,9 @@ final class Recovery {
 
     private void repair(Damage damage, List<SegmentName> tailFiles) throws IOException {
         long storeId = segments.getFirst().header().storeId();
+        FileWindow window = new FileWindow(ByteOrder.LITTLE_ENDIAN);
         for (SegmentName name : tailFiles) {
-            collectSyncedPositions(name, storeId);
+            collectSyncedPositions(name, storeId, window);
         }
         if (syncedPosition > damage.position || isMergeAheadOfLog()) {
             throw new CorruptStoreException(damage.file, damage.offset, damage.description);
@@ -327,30 +319,25 @@ final class Recovery {
                 .anyMatch(header -> header.isMerged() && header.cleanRevision() > last.compactedRevision());
     }
 
-    private void collectSyncedPositions(SegmentName name, long storeId) throws IOException {
+    /** Raises {@link #syncedPosition} to the highest one recorded in a file. Tries every offset for a frame header. */
+    private void collectSyncedPositions(SegmentName name, long storeId, FileWindow window) throws IOException {
         Path path = name.in(directory);
-        try (Arena arena = Arena.ofConfined()) {
-            MemorySegment memory = readFile(files, path, arena);
-            SegmentHeader header = SegmentHeader.decode(memory, path);
+        try (FileHandle file = files.open(path, OpenMode.READ_WRITE)) {
+            window.open(file, path.toString());
+            SegmentHeader header = SegmentHeader.decode(window.seek(0, SegmentHeader.BYTES), path);
             if (header != null) {
                 syncedPosition = Math.max(syncedPosition, header.syncedPosition());
             }
-            searchFrames(memory, storeId, name.fileId());
-            if (name.merged()) {
-                // Only durable segments are merged, so everything before this one was durable too.
-                syncedPosition = Math.max(syncedPosition, RecordAddress.position(name.firstSequence(), 1));
+            for (long offset = SegmentHeader.BYTES; offset <= window.size() - FrameFormat.HEADER_BYTES; offset++) {
+                FrameFormat.Header frame = FrameFormat.readHeader(window, offset, storeId, name.fileId());
+                if (frame != null) {
+                    syncedPosition = Math.max(syncedPosition, frame.syncedPosition());
+                }
             }
         }
-    }
-
-    /** Tries every offset for a valid frame header and collects the synced positions. */
-    private void searchFrames(MemorySegment memory, long storeId, int fileId) {
-        for (long offset = SegmentHeader.BYTES; offset <= memory.byteSize() - FrameFormat.HEADER_BYTES; offset++) {
-            FrameFormat.Header frame = FrameFormat.readHeader(
-                    memory, offset, new FrameFormat.Origin(storeId, RecordAddress.of(fileId, offset)));
-            if (frame != null) {
-                syncedPosition = Math.max(syncedPosition, frame.syncedPosition());
-            }
+        if (name.merged()) {
+            // Only durable segments are merged, so everything before this one was durable too.
+            syncedPosition = Math.max(syncedPosition, RecordAddress.position(name.firstSequence(), 1));
         }
     }
 
@@ -365,32 +352,6 @@ final class Recovery {
         files.syncDirectory(directory);
         if (damage.segment != null) {
             damage.segment.truncate(damage.offset);
-        }
-    }
-
-    static boolean isZero(MemorySegment memory, long from) {
-        long size = memory.byteSize();
-        for (long pos = from; pos < size; pos += ZEROS.byteSize()) {
-            long bytes = Math.min(ZEROS.byteSize(), size - pos);
-            if (MemorySegment.mismatch(memory, pos, pos + bytes, ZEROS, 0, bytes) >= 0) {
-                return false;
-            }
-        }
-        return true;
-    }
-
-    /** Reads a whole file into an arena. Unlike a mapping, this is safe for a file that may have holes. */
-    static MemorySegment readFile(FileSystem files, Path path, Arena arena) throws IOException {
-        try (FileHandle file = files.open(path, OpenMode.READ_WRITE)) {
-            long size = file.size();
-            MemorySegment memory = arena.allocate(size, Long.BYTES);
-            for (long offset = 0; offset < size; offset += MAX_READ_BYTES) {
-                long bytes = Math.min(MAX_READ_BYTES, size - offset);
-                if (file.readFully(memory.asSlice(offset, bytes).asByteBuffer(), offset) < bytes) {
-                    throw new IOException(path + " was truncated while being read");
-                }
-            }
-            return memory;
         }
     }
 

@@ -189,7 +189,7 @@ public final class SegmentLog implements RecordStore {
         return segments.acquire();
     }
 
-    SegmentTable table() {
+    private SegmentTable table() {
         syncs.checkNotFailed();
         return segments.table();
     }
@@ -297,11 +297,6 @@ public final class SegmentLog implements RecordStore {
     }
 
     @Override
-    public void checkpoint(Path target) throws IOException {
-        beginCheckpoint(target).complete();
-    }
-
-    @Override
     public PendingCheckpoint beginCheckpoint(Path target) throws IOException {
         Checkpoint checkpoint;
         synchronized (fileNamesLock) {
@@ -370,8 +365,8 @@ public final class SegmentLog implements RecordStore {
             rewriteStartAddress = written.rewriteStartAddress();
         }
         if (written.endsRewrite()) {
-            liveRowsAddress.set(
-                    rewriteStartAddress); // after the tail, so that a merge that sees it also syncs the rewritten rows
+            // Set after the tail, so that a merge that sees it also syncs the rewritten rows.
+            liveRowsAddress.set(rewriteStartAddress);
         }
         int bytes = sealed.remaining();
         written.release();
@@ -382,7 +377,7 @@ public final class SegmentLog implements RecordStore {
     private void runWithRetry(String operation, Step step) {
         while (true) {
             try {
-                step.sources();
+                step.run();
                 return;
             } catch (IOException e) {
                 if (!options.files.reclaimSpace(e)) {
@@ -394,7 +389,7 @@ public final class SegmentLog implements RecordStore {
 
     /** An operation that can be retried after a failure. */
     private interface Step {
-        void sources() throws IOException;
+        void run() throws IOException;
     }
 
     private void rollAndSync() {
@@ -447,7 +442,7 @@ public final class SegmentLog implements RecordStore {
             merger.abort();
             directory.switchTo(next.segments.dataDirectory());
             next.isPendingReplacement = false;
-            syncs.end();
+            syncs.markReplaced();
             segments.closeFiles();
         } catch (IOException e) {
             throw syncs.fail("snapshot install", e);

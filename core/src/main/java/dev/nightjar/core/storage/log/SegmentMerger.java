@@ -336,8 +336,8 @@ final class SegmentMerger {
                 }
             }
         }
-        segment.verifyFrame(
-                offset); // again: the copies have new checksums, which would hide corruption since the first check
+        // Verify again: the copies have new checksums, which would hide corruption since the first check.
+        segment.verifyFrame(offset);
         offset = end;
     }
 

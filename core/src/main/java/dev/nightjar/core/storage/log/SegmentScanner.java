@@ -7,6 +7,7 @@ package dev.nightjar.core.storage.log;
 import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
+import dev.nightjar.common.fs.FileWindow;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameFormat;
 import dev.nightjar.core.storage.FrameInfo;
@@ -17,8 +18,6 @@ import dev.nightjar.core.storage.segment.Segment;
 import dev.nightjar.core.storage.segment.SegmentHeader;
 import dev.nightjar.core.storage.segment.SegmentName;
 import java.io.IOException;
-import java.lang.foreign.MemorySegment;
-import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -40,7 +39,7 @@ final class SegmentScanner implements AutoCloseable {
     private final List<SegmentName> names;
     private final @Nullable SnapshotHeader indexSnapshot;
     private final List<CompletableFuture<SegmentScan>> scans = new ArrayList<>();
-    private final FileWindow callerWindow = new FileWindow();
+    private final FileWindow callerWindow = new FileWindow(ByteOrder.LITTLE_ENDIAN);
 
     /** Index of the first file that no thread has claimed. */
     private final AtomicInteger nextUnclaimed = new AtomicInteger();
@@ -61,7 +60,7 @@ final class SegmentScanner implements AutoCloseable {
         names.forEach(name -> scans.add(new CompletableFuture<>()));
         for (int i = 1; i < Math.min(files.readParallelism(), names.size()); i++) {
             helpers.execute(() -> {
-                FileWindow window = new FileWindow();
+                FileWindow window = new FileWindow(ByteOrder.LITTLE_ENDIAN);
                 while (scanAhead(window)) {}
             });
         }
@@ -93,9 +92,8 @@ final class SegmentScanner implements AutoCloseable {
         FileHandle file = files.open(path, OpenMode.READ_WRITE);
         Segment segment = null;
         try {
-            window.open(file, path);
-            SegmentHeader header =
-                    SegmentHeader.decode(MemorySegment.ofBuffer(window.seek(0, SegmentHeader.BYTES)), path);
+            window.open(file, path.toString());
+            SegmentHeader header = SegmentHeader.decode(window.seek(0, SegmentHeader.BYTES), path);
             if (header == null) {
                 return invalidHeader(name, path, "the segment header is damaged or foreign");
             }
@@ -136,10 +134,9 @@ final class SegmentScanner implements AutoCloseable {
         long offset = SegmentHeader.BYTES;
         Flaw flaw = null;
         while (true) {
-            FrameFormat.Header frame =
-                    FrameFormat.readHeader(window.seek(offset, FrameFormat.HEADER_BYTES), segment.origin(offset));
+            FrameFormat.Header frame = FrameFormat.readHeader(window, offset, header.storeId(), header.fileId());
             if (frame == null) {
-                flaw = isZero(window, offset) ? null : new Flaw(offset, "the frame header is damaged");
+                flaw = window.isZeroFrom(offset) ? null : new Flaw(offset, "the frame header is damaged");
                 break;
             }
             syncedPosition = Math.max(syncedPosition, frame.syncedPosition());
@@ -159,24 +156,13 @@ final class SegmentScanner implements AutoCloseable {
         return new SegmentScan(name, segment.path(), segment, last, syncedPosition, flaw);
     }
 
-    private static boolean isZero(FileWindow window, long from) throws IOException {
-        for (long seek = from; seek < window.size(); ) {
-            MemorySegment chunk = MemorySegment.ofBuffer(window.seek(seek, 1));
-            if (!Recovery.isZero(chunk, 0)) {
-                return false;
-            }
-            seek += chunk.byteSize();
-        }
-        return true;
-    }
-
     /** Returns the scan of the next file. The caller owns its segment. */
     SegmentScan next() throws IOException {
-        CompletableFuture<SegmentScan> needed = scans.get(next);
-        while (!needed.isDone() && scanAhead(callerWindow)) {}
+        CompletableFuture<SegmentScan> pending = scans.get(next);
+        while (!pending.isDone() && scanAhead(callerWindow)) {}
         SegmentScan scan;
         try {
-            scan = needed.join();
+            scan = pending.join();
         } catch (CompletionException e) {
             switch (e.getCause()) {
                 case IOException failure -> throw failure;
@@ -225,70 +211,6 @@ final class SegmentScanner implements AutoCloseable {
         void discard() throws IOException {
             if (segment != null) {
                 segment.closeFile();
-            }
-        }
-    }
-
-    /**
-     * A reusable sliding window for sequential reads, sized for the CPU cache unless a frame needs more. Unlike a
-     * mapping, it is safe for files with holes. Not thread-safe.
-     */
-    private static final class FileWindow {
-
-        private static final int BYTES = 1 << 20;
-
-        /** The first {@link #length} bytes mirror the file from {@link #start} on. */
-        private ByteBuffer memory = ByteBuffer.allocate(0);
-
-        private @Nullable FileHandle file;
-        private Path path = Path.of("");
-        private long size;
-        private long start;
-        private int length;
-
-        void open(FileHandle newFile, Path newPath) throws IOException {
-            file = newFile;
-            path = newPath;
-            size = newFile.size();
-            start = 0;
-            length = 0;
-        }
-
-        long size() {
-            return size;
-        }
-
-        /**
-         * Returns a buffer positioned at {@code offset} with at least {@code bytes} remaining, unless the file ends
-         * first. Valid until the next call.
-         */
-        ByteBuffer seek(long offset, long bytes) throws IOException {
-            long needed = Math.min(bytes, size - offset);
-            if (offset < start || offset + needed > start + length) {
-                // Do not read ahead of the header, which is all that most files need.
-                long readBytes = offset == 0 ? needed : Math.max(needed, BYTES);
-                fill(offset, Math.toIntExact(Math.min(readBytes, size - offset)));
-            }
-            return memory.limit(length).position((int) (offset - start));
-        }
-
-        private void fill(long offset, int bytes) throws IOException {
-            if (file == null) {
-                throw new IllegalStateException("no file");
-            }
-            if (bytes > memory.capacity()) {
-                memory = ByteBuffer.allocateDirect(bytes).order(ByteOrder.LITTLE_ENDIAN);
-            }
-            start = offset;
-            length = 0;
-            while (length < bytes) {
-                memory.limit(length + Math.min(bytes - length, Recovery.MAX_READ_BYTES))
-                        .position(length);
-                int read = file.read(memory, offset + length);
-                if (read <= 0) {
-                    throw new IOException(path + " was truncated while being read");
-                }
-                length += read;
             }
         }
     }

@@ -9,7 +9,6 @@ import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.FileSystem.OpenMode;
 import dev.nightjar.core.storage.FrameFormat;
 import java.io.IOException;
-import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.zip.CRC32C;
@@ -84,7 +83,7 @@ public final class ScrubPass {
     /** Consumes the chunk, except for an incomplete frame header at its end. */
     private void verify(Segment segment, long end) throws IOException {
         if (offset == 0) {
-            if (!segment.header().equals(SegmentHeader.decode(MemorySegment.ofBuffer(chunk), segment.path()))) {
+            if (!segment.header().equals(SegmentHeader.decode(chunk, segment.path()))) {
                 throw segment.corrupt(0, "the segment header is damaged or foreign");
             }
             chunk.position(SegmentHeader.BYTES);

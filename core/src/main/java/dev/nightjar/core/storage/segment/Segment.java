@@ -151,7 +151,7 @@ public final class Segment implements StoredRecord.Verifier {
 
     /** Appends a frame and makes it visible to readers. */
     public void append(ByteBuffer frame, FrameInfo info, long frameRowBytes) throws IOException {
-        FileHandle target = openFile();
+        FileHandle target = requireFile();
         long start = end;
         long newEnd = start + frame.remaining();
         target.writeFully(frame, start);
@@ -216,7 +216,7 @@ public final class Segment implements StoredRecord.Verifier {
             arena = Arena.ofShared();
             mapping = arena;
         }
-        memory = openFile().map(bytes, arena);
+        memory = requireFile().map(bytes, arena);
     }
 
     /**
@@ -228,7 +228,7 @@ public final class Segment implements StoredRecord.Verifier {
     Arena remap() throws IOException {
         Arena previous = mapping();
         Arena next = Arena.ofShared();
-        memory = openFile().map(end, next);
+        memory = requireFile().map(end, next);
         mapping = next;
         return previous;
     }
@@ -239,7 +239,7 @@ public final class Segment implements StoredRecord.Verifier {
 
     /** Durably truncates the file. For recovery only, as there must be no readers. */
     public void truncate(long offset) throws IOException {
-        FileHandle target = openFile();
+        FileHandle target = requireFile();
         target.setSize(offset);
         target.sync();
     }
@@ -255,7 +255,7 @@ public final class Segment implements StoredRecord.Verifier {
     void finish(FileSystem files) throws IOException {
         SegmentHeader finalHeader = header.withLength(end);
         Path finalPath = path.resolveSibling(SegmentName.of(finalHeader).toString());
-        FileHandle target = openFile();
+        FileHandle target = requireFile();
         target.writeFully(finalHeader.encode(), 0);
         target.setSize(end);
         target.sync();
@@ -272,7 +272,7 @@ public final class Segment implements StoredRecord.Verifier {
     /** Makes the bytes below {@code limit} durable. */
     public void sync(long limit) throws IOException {
         if (syncedBytes < limit) {
-            openFile().sync();
+            requireFile().sync();
             syncedBytes = limit;
         }
     }
@@ -343,7 +343,7 @@ public final class Segment implements StoredRecord.Verifier {
         }
     }
 
-    private FileHandle openFile() {
+    private FileHandle requireFile() {
         FileHandle target = file;
         if (target == null) {
             throw new IllegalStateException(path + " is sealed");
@@ -444,7 +444,7 @@ public final class Segment implements StoredRecord.Verifier {
         return frame;
     }
 
-    public FrameFormat.Origin origin(long frameOffset) {
+    FrameFormat.Origin origin(long frameOffset) {
         return new FrameFormat.Origin(header.storeId(), RecordAddress.of(header.fileId(), frameOffset));
     }
 

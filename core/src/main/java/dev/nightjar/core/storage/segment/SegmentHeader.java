@@ -5,9 +5,7 @@
 package dev.nightjar.core.storage.segment;
 
 import dev.nightjar.core.storage.FrameInfo;
-import dev.nightjar.core.storage.StoredRecord;
 import java.io.IOException;
-import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Path;
@@ -120,12 +118,9 @@ public record SegmentHeader(
      *
      * @throws IOException if the file has a newer format
      */
-    public static @Nullable SegmentHeader decode(MemorySegment memory, Path path) throws IOException {
-        if (memory.byteSize() < BYTES || memory.get(StoredRecord.LONG, 0) != MAGIC) {
-            return null;
-        }
-        ByteBuffer bytes = memory.asSlice(0, BYTES).asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
-        if (bytes.getInt(CRC) != crc(bytes)) {
+    public static @Nullable SegmentHeader decode(ByteBuffer source, Path path) throws IOException {
+        ByteBuffer bytes = source.slice().order(ByteOrder.LITTLE_ENDIAN);
+        if (bytes.remaining() < BYTES || bytes.getLong(0) != MAGIC || bytes.getInt(CRC) != crc(bytes)) {
             return null;
         }
         int version = bytes.getInt(Long.BYTES);
