@@ -4,6 +4,17 @@
  */
 package dev.nightjar.common.fs;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.common.fs.FileSystem.OpenMode;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
 class FileWindowTest {
     private static final int FILE_BYTES = 3 << 20;
     private static final int MARK = (2 << 20) + 5;

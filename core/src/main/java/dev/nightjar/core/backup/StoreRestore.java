@@ -296,8 +296,8 @@ public final class StoreRestore {
         }
 
         /** Adds a member of the new cluster. The members in the backup are not restored. */
-        public void member(Member member) {
-            registries.members().set(member);
+        public void member(Member newMember) {
+            registries.members().set(newMember);
         }
 
         /** Commits what has been restored so far. */

@@ -26,7 +26,7 @@ public record CheckResult(String subject, String detail, List<Finding> findings)
      * A problem in a file.
      *
      * @param offset byte offset of the invalid frame, header or chunk
-     * @param what description for the operator, without file and offset
+     * @param what the message for the operator, without file and offset
      */
     public record Finding(Kind kind, String file, long offset, String what) {
 
