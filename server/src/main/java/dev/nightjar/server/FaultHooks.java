@@ -14,7 +14,7 @@ import io.netty.channel.EventLoop;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** Faults that tests inject into a running server. They are reachable only from the same JVM. Thread-safe. */
+/** Fault injection for tests, reachable only from the server's JVM. Thread-safe. */
 public final class FaultHooks {
     private final Node node;
     private final List<EventLoop> loops;
@@ -30,9 +30,9 @@ public final class FaultHooks {
     }
 
     /**
-     * Moves the lease clock forward to the given time and commits that time, so that later leaders continue from it.
+     * Advances the lease clock and commits the new time, so that later leaders continue from it.
      *
-     * @return completes with false if this member is not the leader; the call can then be repeated on another one
+     * @return completes with false if this member is not the leader; the caller may then retry on another member
      */
     public CompletableFuture<Boolean> advanceLeaseClockTo(long millis) {
         Lessor lessor = node.registries().lessor();
@@ -50,7 +50,7 @@ public final class FaultHooks {
         return committed;
     }
 
-    /** Returns the ids of the leases whose deadline has passed but which have not been removed yet. For the leader. */
+    /** Returns the IDs of leases that have expired but have not been revoked yet. Meaningful only on the leader. */
     public List<Long> overdueLeases() {
         Lessor lessor = node.registries().lessor();
         return lessor.all().stream()
@@ -59,7 +59,7 @@ public final class FaultHooks {
                 .toList();
     }
 
-    /** Finds out whether the watchers that keep up have been sent all events up to a revision. */
+    /** Checks whether all events up to a revision have been dispatched to the synced watchers. */
     public CompletableFuture<Boolean> hasDispatched(long revision) {
         return loops.stream()
                 .map(loop ->
@@ -69,8 +69,8 @@ public final class FaultHooks {
     }
 
     /**
-     * Cancels all watchers of this member with the revision of the last compaction. A real compaction rarely does that,
-     * because the watch engine keeps recent history for watchers that lag.
+     * Cancels all watchers on this member as compacted. A real compaction rarely does so, because recent history is
+     * retained for lagging watchers.
      */
     public CompletableFuture<Void> cancelWatchersAsCompacted() {
         return CompletableFuture.allOf(loops.stream()

@@ -14,8 +14,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Starts and stops servers on a thread of their own while the caller waits. An interrupt of the caller then cannot cut
- * a shutdown short, and libraries leave no thread-local values on it, which would keep the class loader alive.
+ * Runs startup and shutdown on temporary threads while the caller waits. An interrupt of the caller therefore cannot
+ * cut a shutdown short, and libraries leave no thread-locals on the caller that would pin the class loader.
  */
 final class Lifecycle {
     private static final AtomicBoolean PRELOADED = new AtomicBoolean();
@@ -23,7 +23,7 @@ final class Lifecycle {
 
     private Lifecycle() {}
 
-    /** Loads Netty and JRaft in the background, once. Most of the first start is class loading. */
+    /** Loads Netty and JRaft in the background, once per class loader. Class loading dominates the first startup. */
     static void preload() {
         if (PRELOADED.compareAndSet(false, true)) {
             PRELOADER.start("nightjar-preload", () -> {
@@ -35,19 +35,18 @@ final class Lifecycle {
     }
 
     /**
-     * JRaft finds its services through the context class loader. The caller's may not see us, as in a Spring Boot jar.
+     * JRaft loads services through the context class loader, and the caller's may not include Nightjar (Spring Boot).
      */
     private static void useOwnClassLoader() {
         Thread.currentThread().setContextClassLoader(Lifecycle.class.getClassLoader());
     }
 
-    /** Starts a server. */
     @FunctionalInterface
     interface Starter {
         NightjarServer start() throws StartFailure;
     }
 
-    /** A timeout or an interrupt interrupts the starter. An interrupt remains set for the caller. */
+    /** Runs the starter, interrupting it on timeout or if the caller is interrupted. Preserves the interrupt status. */
     static NightjarServer start(Starter starter, long timeoutNanos) throws StartFailure {
         if (Thread.currentThread().isInterrupted()) {
             throw new StartFailure("interrupted before startup");
@@ -69,7 +68,8 @@ final class Lifecycle {
         joinUninterruptibly(thread);
         PRELOADER.join();
         if (result.isCompletedExceptionally()) {
-            if (Thread.currentThread().isInterrupted()) { // or an interrupted file operation would look like a bad disk
+            if (Thread.currentThread()
+                    .isInterrupted()) { // otherwise an interrupted file operation is reported as a disk error
                 throw new StartFailure("interrupted while starting", result.exceptionNow());
             }
             if (abandoned) {
@@ -85,7 +85,7 @@ final class Lifecycle {
         return get(result);
     }
 
-    /** Uninterruptible; an interrupt remains set for the caller. */
+    /** Runs the stopper and waits for it uninterruptibly. Preserves the interrupt status. */
     static void stop(Runnable stopper) {
         CompletableFuture<Boolean> result = new CompletableFuture<>();
         Thread thread = Thread.ofPlatform().daemon().name("nightjar-stop").start(() -> {
@@ -100,7 +100,7 @@ final class Lifecycle {
         var _ = get(result);
     }
 
-    /** Returns false after the timeout or an interrupt, which remains set. */
+    /** Returns false on timeout or interrupt. Preserves the interrupt status. */
     private static boolean awaitExit(Thread thread, long timeoutNanos) {
         try {
             return thread.join(Duration.ofNanos(timeoutNanos));

@@ -90,13 +90,13 @@ public final class NightjarServer implements AutoCloseable {
     /** Like {@link #start(ServerConfig)}, but fails if the server is not ready within the timeout. */
     public static NightjarServer start(ServerConfig config, Duration timeout) throws StartFailure {
         return Lifecycle.start(
-                () -> new ServerStartup(config, new Metrics(), Surroundings.REAL).run(),
+                () -> new ServerStartup(config, new Metrics(), Surroundings.DEFAULT).run(),
                 TimeUnit.NANOSECONDS.convert(timeout));
     }
 
     /** Like {@link #start(ServerConfig)}, but records to the given metrics. */
     public static NightjarServer start(ServerConfig config, Metrics metrics) throws StartFailure {
-        return start(config, metrics, Surroundings.REAL);
+        return start(config, metrics, Surroundings.DEFAULT);
     }
 
     /** Like {@link #start(ServerConfig, Metrics)}, but with injected event loops, network and disk. */
@@ -140,23 +140,23 @@ public final class NightjarServer implements AutoCloseable {
         return node.store().compactedRevision();
     }
 
-    /** This member's id in its text form. */
+    /** Returns the member ID in hexadecimal. */
     public String memberId() {
         return node.identity().memberId().toString();
     }
 
-    /** The term in which this member leads its cluster, as far as it knows; 0 if it does not. */
+    /** Returns the current term if this member considers itself the leader, otherwise 0. */
     public long leadingTerm() {
         ConsensusStatus status = node.status();
         return status.leading() ? status.term() : 0;
     }
 
-    /** Returns the fault injection points that no network client can reach. */
+    /** Returns the fault injection hooks for tests. */
     public FaultHooks faultHooks() {
         return new FaultHooks(node, loops.all());
     }
 
-    /** Completes when the server cannot go on, with the reason: it has to be closed. */
+    /** Returns a future that completes with the cause when the server cannot continue. It must still be closed. */
     public CompletableFuture<Throwable> stopped() {
         return node.stopped();
     }

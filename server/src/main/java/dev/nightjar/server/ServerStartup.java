@@ -14,10 +14,10 @@ import dev.nightjar.server.config.FeatureGates;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.config.Version;
-import dev.nightjar.server.http.AccessRules;
+import dev.nightjar.server.http.AccessController;
 import dev.nightjar.server.http.ClientHandler;
 import dev.nightjar.server.http.DebugHandler;
-import dev.nightjar.server.http.HashPage;
+import dev.nightjar.server.http.HashKvHandler;
 import dev.nightjar.server.http.MonitoringHandler;
 import dev.nightjar.server.http.NodeHealth;
 import dev.nightjar.server.http.PeerFrontend;
@@ -30,7 +30,7 @@ import dev.nightjar.server.listener.ClientServices;
 import dev.nightjar.server.listener.InFlightCalls;
 import dev.nightjar.server.listener.ListenUrls;
 import dev.nightjar.server.listener.ListenerTls;
-import dev.nightjar.server.listener.MemberAddresses;
+import dev.nightjar.server.listener.PeerAddressBook;
 import dev.nightjar.server.listener.PeerListener;
 import dev.nightjar.server.metrics.ApplyMetrics;
 import dev.nightjar.server.metrics.GrpcMetrics;
@@ -125,8 +125,8 @@ final class ServerStartup {
         // Start the node and connect it to its peers.
         EventLoops loops = environment.loops().get();
         rollback.push(loops::close);
-        MemberAddresses addresses =
-                new MemberAddresses(bootstrap.members(), config.peer().advertiseUrls());
+        PeerAddressBook addresses =
+                new PeerAddressBook(bootstrap.members(), config.peer().advertiseUrls());
         PeerConnections connections =
                 PeerListener.newConnections(config, bootstrap.identity(), addresses, loops, metrics);
         rollback.push(connections::close);
@@ -142,7 +142,7 @@ final class ServerStartup {
         WireServer metricsListener = ClientListener.openMetrics(config, loops, budget, monitoring);
         rollback.push(metricsListener::stopListening);
         publish(node, config.client().advertiseUrls());
-        addresses.connectWith(node.handshake());
+        addresses.enableConnections(node.handshake());
 
         // Serve clients.
         Tracing tracing = startTracing();
@@ -185,7 +185,7 @@ final class ServerStartup {
     }
 
     private Node startNode(
-            Bootstrap bootstrap, EventLoops loops, PeerNetwork network, MemberAddresses addresses, Tokens tokens)
+            Bootstrap bootstrap, EventLoops loops, PeerNetwork network, PeerAddressBook addresses, Tokens tokens)
             throws UnusableFilesException {
         LogMetrics logMetrics = new LogMetrics(metrics);
         NodeObservers observers = new NodeObservers(
@@ -201,10 +201,10 @@ final class ServerStartup {
                 environment.disk(),
                 observers);
         rollback.push(node::close);
-        addresses.follow(node.members(), node::needs);
+        addresses.useRegistry(node.members(), node::needs);
         // With --force-new-cluster, the former peers must not connect until they have been removed.
         if (!config.cluster().forceNew() || !bootstrap.members().isEmpty()) {
-            addresses.connectWith(node.handshake());
+            addresses.enableConnections(node.handshake());
         }
         node.every(TOKEN_MAINTENANCE_INTERVAL, tokens::maintain);
 
@@ -253,13 +253,13 @@ final class ServerStartup {
                 compaction(config.storage().compaction(), config.maxThrottleDelay()));
     }
 
-    private static CompactionSettings compaction(ServerConfig.Compaction asked, Duration maxThrottleDelay) {
-        CompactionSettings.Mode mode = switch (asked.mode()) {
+    private static CompactionSettings compaction(ServerConfig.Compaction settings, Duration maxThrottleDelay) {
+        CompactionSettings.Mode mode = switch (settings.mode()) {
             case PERIODIC -> CompactionSettings.Mode.PERIODIC;
             case REVISION -> CompactionSettings.Mode.REVISION;
         };
         return new CompactionSettings(
-                mode, asked.retention(), asked.batchLimit(), asked.sleepInterval(), maxThrottleDelay);
+                mode, settings.retention(), settings.batchLimit(), settings.sleepInterval(), maxThrottleDelay);
     }
 
     /** Opens the peer listener and starts the version and corruption checks, which query the other members. */
@@ -271,7 +271,7 @@ final class ServerStartup {
         String clusterId = Long.toHexString(node.identity().clusterId());
         HttpHandler members = new PeerFrontend(
                 node.members()::all, clusterId, node.registries().version()::full);
-        HttpHandler http = new HashPage(clusterId, node.store()::publishedRevision, corruption::hash, members);
+        HttpHandler http = new HashKvHandler(clusterId, node.store()::publishedRevision, corruption::hash, members);
         PeerListener listener = PeerListener.open(config, loops, http, connections);
         rollback.push(listener::close);
 
@@ -337,7 +337,7 @@ final class ServerStartup {
                 http.debugEndpoints() ? new WatchersHandler(node::surveyWatches, node.scrapes()) : null;
         DebugHandler debug = new DebugHandler(() -> DebugHandler.variables(node), watchers, node.scrapes());
         HttpHandler routes = new ClientHandler(node.registries().version()::full, monitoring, debug, gateway);
-        return new AccessRules(http.corsOrigins(), http.hosts(), routes);
+        return new AccessController(http.corsOrigins(), http.hosts(), routes);
     }
 
     /** Applies {@code --bootstrap-defrag-threshold-megabytes}. Unlike etcd, the member serves while it defragments. */

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.server;
 
-/** The server cannot start; the message says why, in words for an operator. */
+/** Thrown if a server fails to start. The message is intended for the operator. */
 public final class StartFailure extends Exception {
     private static final long serialVersionUID = 1L;
 

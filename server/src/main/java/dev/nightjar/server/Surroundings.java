@@ -13,12 +13,12 @@ import java.util.function.BiFunction;
 import java.util.function.Supplier;
 
 /**
- * Where a server touches the world, so that somebody can stand in between: see {@code testkit}.
+ * Injection points for event loops, network, disk and client calls, used by the test kit.
  *
- * @param loops makes the event loops, which the server closes in the end
- * @param network is given the member's id and its way to the others, and returns the way that it is to take
- * @param disk on which its log and its store are
- * @param interceptor is given the full name and the handler of each client method, and returns the handler to use
+ * @param loops creates the event loops, which the server then owns
+ * @param network decorates the peer network of the given member
+ * @param disk the file systems of the Raft log and the store
+ * @param interceptor decorates the handler of each client method, given the method's full name
  */
 public record Surroundings(
         Supplier<EventLoops> loops,
@@ -27,13 +27,13 @@ public record Surroundings(
         BiFunction<String, RawHandler, RawHandler> interceptor) {
     private static final int MAX_LOOPS = 8;
 
-    /** Nobody stands in between. */
-    static final Surroundings REAL = new Surroundings(
+    /** The production environment. */
+    static final Surroundings DEFAULT = new Surroundings(
             () -> EventLoops.create(Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, MAX_LOOPS)),
             (self, network) -> network,
             MemberDisk.REAL);
 
-    /** Creates surroundings that intercept no calls. */
+    /** Creates an environment that does not intercept calls. */
     public Surroundings(
             Supplier<EventLoops> loops, BiFunction<MemberId, PeerNetwork, PeerNetwork> network, MemberDisk disk) {
         this(loops, network, disk, (_, handler) -> handler);

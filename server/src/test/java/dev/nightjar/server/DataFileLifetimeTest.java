@@ -59,7 +59,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A server releases deleted files while it runs, and all files when it stops. */
+/** Verifies that a running server releases deleted files, and a stopped server all files. */
 @Timeout(180)
 final class DataFileLifetimeTest {
     private static final Logger LOG = LoggerFactory.getLogger(DataFileLifetimeTest.class);
@@ -67,7 +67,7 @@ final class DataFileLifetimeTest {
     private static final RangeRequest EVERYTHING =
             RangeRequest.newBuilder().setKey(ALL).setRangeEnd(ALL).build();
 
-    /** Together more than a response that is sent in one buffer. */
+    /** Enough for a full range response to need several chunks. */
     private static final int KEYS = 100;
 
     @TempDir
@@ -104,7 +104,7 @@ final class DataFileLifetimeTest {
         return ByteString.copyFromUtf8("key" + number);
     }
 
-    /** Values below and above a page, which take different paths; each names its revision. */
+    /** Returns a value filled with its revision. Sizes below and above a page take different code paths. */
     private static ByteString value(ByteString key, long revision) {
         byte[] value = new byte[key.byteAt(key.size() - 1) % 2 == 0 ? 100 : 25_000];
         Arrays.fill(value, (byte) revision);
@@ -181,7 +181,7 @@ final class DataFileLifetimeTest {
         compactAndDefragment(write());
         stop();
         try (Stream<Path> files = Files.walk(directory.resolve("data").resolve(damaged))) {
-            // Without its last segment the store fails only after it has mapped the others.
+            // Without its segments the store fails late, after it has mapped other files.
             for (Path file : files.filter(Files::isRegularFile).toList()) {
                 if (damaged.equals("wal") || file.toString().endsWith(".seg")) {
                     Files.delete(file);
@@ -201,27 +201,27 @@ final class DataFileLifetimeTest {
         awaitNoDeletedFiles();
     }
 
-    /** A long range, a snapshot download and a watch begin after the compaction, and nobody reads them. */
+    /** Starts a large range, a snapshot download and a watch that are never read, then defragments. */
     private void defragmentUnderStalledClients() throws IOException, InterruptedException {
         write();
         long revision = write();
         compact(revision);
-        CountDownLatch begun = new CountDownLatch(3);
-        stall(KVGrpc.getRangeMethod(), EVERYTHING, begun);
-        stall(MaintenanceGrpc.getSnapshotMethod(), SnapshotRequest.getDefaultInstance(), begun);
-        stall(WatchGrpc.getWatchMethod(), watchFrom(revision, false), begun);
-        begun.await();
+        CountDownLatch started = new CountDownLatch(3);
+        stall(KVGrpc.getRangeMethod(), EVERYTHING, started);
+        stall(MaintenanceGrpc.getSnapshotMethod(), SnapshotRequest.getDefaultInstance(), started);
+        stall(WatchGrpc.getWatchMethod(), watchFrom(revision, false), started);
+        started.await();
         defragment();
         assertThat(deletedFilesInUse()).isNotEmpty();
     }
 
-    private <Q, R> void stall(MethodDescriptor<Q, R> method, Q request, CountDownLatch begun) {
+    private <Q, R> void stall(MethodDescriptor<Q, R> method, Q request, CountDownLatch started) {
         ClientCall<Q, R> call = channel.newCall(method, CallOptions.DEFAULT);
         call.start(
                 new ClientCall.Listener<>() {
                     @Override
                     public void onHeaders(Metadata headers) {
-                        begun.countDown();
+                        started.countDown();
                     }
                 },
                 new Metadata());
@@ -242,10 +242,10 @@ final class DataFileLifetimeTest {
         try (ExecutorService threads = Executors.newCachedThreadPool()) {
             List<Future<?>> readers = new ArrayList<>();
             for (int i = 0; i < 3; i++) {
-                Random own = new Random(random.nextLong());
+                Random readerRandom = new Random(random.nextLong());
                 readers.add(threads.submit(() -> {
                     while (!stop.get()) {
-                        read(own.nextInt(9), own);
+                        read(readerRandom.nextInt(9), readerRandom);
                     }
                 }));
             }
@@ -322,7 +322,7 @@ final class DataFileLifetimeTest {
         return request.build();
     }
 
-    /** Gets every event up to the current revision, or a prefix of them and a cancel for compaction. */
+    /** Expects every event up to the current revision, or a prefix followed by a compaction cancel. */
     private void catchUp(Random random) {
         long last = revision();
         long first = Math.max(2, last - random.nextInt(4));
@@ -355,7 +355,7 @@ final class DataFileLifetimeTest {
         assertThat(deletedFilesInUse()).isEmpty();
     }
 
-    /** The files below the directory that this process has mapped or open, as Linux names them. */
+    /** Returns the files in the test directory that this process has mapped or open, according to {@code /proc}. */
     private List<String> filesInUse() throws IOException {
         assumeTrue(Files.exists(Path.of("/proc/self/maps")), "needs Linux");
         List<String> all = new ArrayList<>(Files.readAllLines(Path.of("/proc/self/maps")));

@@ -20,13 +20,12 @@ class EmbeddedServerTest {
     Path directory;
 
     @Test
-    void servers_leave_no_trace_in_their_host() throws Exception {
+    void embedded_servers_leak_nothing_into_the_host_jvm() throws Exception {
         Path workingDirectory = Files.createDirectory(directory.resolve("work"));
         Path output = directory.resolve("output");
         ProcessBuilder builder = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                        "-XX:SoftRefLRUPolicyMSPerMB=0", // lets the host see its class loader go without filling the
-                        // heap
+                        "-XX:SoftRefLRUPolicyMSPerMB=0", // lets the class loader be collected without heap pressure
                         "-cp",
                         System.getProperty("java.class.path"),
                         HostApplication.class.getName(),

@@ -42,13 +42,15 @@ import java.util.stream.IntStream;
 import javax.management.MBeanServerFactory;
 import org.slf4j.LoggerFactory;
 
-/** The program that {@link EmbeddedServerTest} runs: it embeds servers and fails if they leave a trace. */
+/**
+ * The program that {@link EmbeddedServerTest} runs. It embeds servers and fails on leaks or changes to JVM-wide state.
+ */
 public final class HostApplication implements Callable<Boolean> {
     private static final int CYCLES = 20;
     private static final long SLACK_BYTES = 1 << 20;
 
     private final Path directory;
-    private final Set<Thread> ownThreads = Thread.getAllStackTraces().keySet();
+    private final Set<Thread> hostThreads = Thread.getAllStackTraces().keySet();
 
     public HostApplication(Path directory) {
         this.directory = directory;
@@ -139,8 +141,8 @@ public final class HostApplication implements Callable<Boolean> {
     }
 
     private void failedStarts() throws Exception {
-        try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            ServerConfig config = config(Map.of("listen-metrics-urls", "http://127.0.0.1:" + taken.getLocalPort()));
+        try (ServerSocket occupied = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            ServerConfig config = config(Map.of("listen-metrics-urls", "http://127.0.0.1:" + occupied.getLocalPort()));
             assertThatThrownBy(() -> NightjarServer.start(config)).isInstanceOf(StartFailure.class);
         }
         assertNoThreads("a port in use");
@@ -159,7 +161,7 @@ public final class HostApplication implements Callable<Boolean> {
         assertThat(Thread.interrupted()).isTrue();
         assertNoThreads("an interrupted close");
 
-        // Without its peers a member waits forever. The delays spread the interrupt over the phases of the start.
+        // Without its peers the member blocks forever. The varying delay interrupts different startup phases.
         for (long millis = 1; millis <= 256; millis *= 2) {
             ServerConfig config = clusterConfigs().getFirst();
             Duration delay = Duration.ofMillis(millis);
@@ -231,7 +233,7 @@ public final class HostApplication implements Callable<Boolean> {
         assertThat(request(server, "POST " + path, json)).as(path).startsWith("HTTP/1.1 200");
     }
 
-    /** Uses a plain socket, as HTTP and gRPC clients have threads of their own. */
+    /** Uses a plain socket, because HTTP and gRPC clients start their own threads. */
     private static String request(NightjarServer server, String line, String body) throws IOException {
         var address = (InetSocketAddress) server.clientAddresses().getFirst();
         try (Socket socket = new Socket(address.getAddress(), address.getPort())) {
@@ -243,7 +245,7 @@ public final class HostApplication implements Callable<Boolean> {
 
     private Set<Thread> newThreads() {
         Set<Thread> threads = new HashSet<>(Thread.getAllStackTraces().keySet());
-        threads.removeAll(ownThreads);
+        threads.removeAll(hostThreads);
         return threads;
     }
 

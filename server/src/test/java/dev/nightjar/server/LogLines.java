@@ -14,7 +14,7 @@ import org.junit.jupiter.api.extension.BeforeEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.slf4j.LoggerFactory;
 
-/** What a class logs during a test, from level info on; nobody else hears it. To be registered as an extension. */
+/** A JUnit extension that captures a class's log events at INFO and above, and keeps them from other appenders. */
 public final class LogLines implements BeforeEachCallback, AfterEachCallback {
     private final Logger logger;
     private final ListAppender<ILoggingEvent> lines = new ListAppender<>();
@@ -30,7 +30,7 @@ public final class LogLines implements BeforeEachCallback, AfterEachCallback {
     @Override
     public void beforeEach(ExtensionContext context) {
         lines.start();
-        logger.setLevel(Level.INFO); // whatever the tests before have set
+        logger.setLevel(Level.INFO); // overrides levels left by earlier tests
         logger.addAppender(lines);
         logger.setAdditive(false);
     }
@@ -42,12 +42,10 @@ public final class LogLines implements BeforeEachCallback, AfterEachCallback {
         logger.setAdditive(true);
     }
 
-    /** All lines so far. */
     public List<ILoggingEvent> events() {
         return List.copyOf(lines.list);
     }
 
-    /** The messages of all lines so far. */
     public List<String> messages() {
         return lines.list.stream().map(ILoggingEvent::getMessage).toList();
     }

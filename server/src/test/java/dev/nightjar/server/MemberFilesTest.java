@@ -31,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The log, the store and the snapshots belong to one data directory, wherever they are stored. */
+/** Verifies that the Raft log, the store and the snapshots are tied to one data directory, wherever they are stored. */
 @Timeout(300)
 final class MemberFilesTest {
     @TempDir
@@ -78,10 +78,10 @@ final class MemberFilesTest {
         }
     }
 
-    private static void assertRefused(Path dataDir, @Nullable Path walDir, String... words) {
+    private static void assertRejected(Path dataDir, @Nullable Path walDir, String... fragments) {
         assertThatThrownBy(() -> start(dataDir, walDir).close())
                 .isInstanceOf(StartFailure.class)
-                .hasMessageContainingAll(words);
+                .hasMessageContainingAll(fragments);
     }
 
     private static List<Path> tree(Path root) throws IOException {
@@ -110,7 +110,7 @@ final class MemberFilesTest {
         return hashes;
     }
 
-    /** Creates what the previous version did for {@code --wal-dir}: a link, and none of the newer files. */
+    /** Creates the legacy layout for {@code --wal-dir}: a symbolic link and no ownership files. */
     private void createLinkedDirectory() throws Exception {
         assertThat(put(data, null)).isEqualTo(1);
         for (String name :
@@ -122,19 +122,19 @@ final class MemberFilesTest {
     }
 
     @Test
-    void a_copy_started_without_the_flag_leaves_the_original_log_alone() throws Exception {
+    void copy_started_without_wal_dir_does_not_modify_the_original_log() throws Exception {
         assertThat(put(data, wal)).isEqualTo(1);
         copy(data, copy);
         Map<Path, Integer> before = fingerprint(wal);
 
-        assertRefused(copy, null, "is missing", wal.toString(), "--wal-dir");
+        assertRejected(copy, null, "is missing", wal.toString(), "--wal-dir");
 
         assertThat(fingerprint(wal)).isEqualTo(before);
         assertThat(put(data, wal)).isEqualTo(2);
     }
 
     @Test
-    void a_log_moves_to_another_disk_and_into_and_out_of_the_data_directory() throws Exception {
+    void log_can_be_moved_between_disks_and_the_data_directory() throws Exception {
         assertThat(put(data, wal)).isEqualTo(1);
         Path other = Files.move(wal, directory.resolve("other"));
         assertThat(put(data, other)).isEqualTo(2);
@@ -146,20 +146,20 @@ final class MemberFilesTest {
     }
 
     @Test
-    void a_new_log_may_be_mounted_inside_the_data_directory() throws Exception {
+    void new_log_can_be_a_mount_point_inside_the_data_directory() throws Exception {
         Files.createDirectories(data.resolve("wal/lost+found"));
 
         assertThat(put(data, data.resolve("wal"))).isEqualTo(1);
     }
 
     @Test
-    void a_log_is_copied_together_with_its_data_directory_and_is_never_shared() throws Exception {
+    void log_can_be_copied_with_its_data_directory_but_not_shared() throws Exception {
         assertThat(put(data, wal)).isEqualTo(1);
         copy(data, copy);
         copy(wal, directory.resolve("log-copy"));
 
         try (NightjarServer _ = start(data, wal)) {
-            assertRefused(copy, wal, wal.toString(), "is used by another server in this process");
+            assertRejected(copy, wal, wal.toString(), "is used by another server in this process");
             assertThat(put(copy, directory.resolve("log-copy"))).isEqualTo(2);
         }
 
@@ -167,20 +167,20 @@ final class MemberFilesTest {
     }
 
     @Test
-    void a_link_of_the_previous_version_is_followed_by_the_original_only() throws Exception {
+    void legacy_log_link_is_followed_only_by_the_original_directory() throws Exception {
         createLinkedDirectory();
-        assertRefused(data, null, "whose owner is not recorded", "--wal-dir="); // it could be a copy
+        assertRejected(data, null, "whose owner is not recorded", "--wal-dir="); // it could be a copy
         assertThat(put(data, wal)).isEqualTo(2);
         copy(data, copy);
 
-        assertRefused(copy, null, "is a link to the log of", data.toString());
+        assertRejected(copy, null, "is a link to the log of", data.toString());
 
         assertThat(put(data, wal)).isEqualTo(3);
         assertThat(put(Files.move(data, directory.resolve("moved")), null)).isEqualTo(4);
     }
 
     @Test
-    void a_linked_log_of_the_previous_version_can_be_moved() throws Exception {
+    void legacy_linked_log_can_be_moved() throws Exception {
         createLinkedDirectory();
 
         assertThat(put(data, Files.move(wal, directory.resolve("other")))).isEqualTo(2);
@@ -188,28 +188,28 @@ final class MemberFilesTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"wal", "store", "snap"})
-    void files_of_another_server_with_the_same_ids_are_refused(String part) throws Exception {
+    void files_of_another_server_with_the_same_ids_are_rejected(String part) throws Exception {
         assertThat(put(data, null)).isEqualTo(1);
         assertThat(put(copy, null)).isEqualTo(1);
         delete(data.resolve(part));
         copy(copy.resolve(part), data.resolve(part));
 
-        assertRefused(data, null, data.resolve(part) + " belongs to", "member remove");
+        assertRejected(data, null, data.resolve(part) + " belongs to", "member remove");
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"wal", "wal store", "snap", "snap/vote"})
-    void a_lost_log_or_vote_is_refused(String parts) throws Exception {
+    void missing_log_or_vote_fails_startup(String parts) throws Exception {
         assertThat(put(data, null)).isEqualTo(1);
         for (String part : parts.split(" ", -1)) {
             delete(data.resolve(part));
         }
 
-        assertRefused(data, null, "is missing", "member remove", "member add");
+        assertRejected(data, null, "is missing", "member remove", "member add");
     }
 
     @Test
-    void a_lost_store_is_rebuilt_from_the_log() throws Exception {
+    void missing_store_is_rebuilt_from_the_log() throws Exception {
         assertThat(put(data, null)).isEqualTo(1);
         delete(data.resolve("store"));
 
@@ -217,16 +217,16 @@ final class MemberFilesTest {
     }
 
     @Test
-    void a_log_that_outlived_its_data_directory_is_not_adopted_by_a_new_one() throws Exception {
+    void orphaned_log_is_not_adopted_by_a_new_data_directory() throws Exception {
         assertThat(put(data, wal)).isEqualTo(1);
         delete(data);
 
-        assertRefused(data, wal, "it is not empty");
-        assertRefused(data, wal, "it is not empty");
+        assertRejected(data, wal, "it is not empty");
+        assertRejected(data, wal, "it is not empty");
     }
 
     @Test
-    void a_store_that_applied_other_entries_than_the_log_holds_is_refused() throws Exception {
+    void store_that_diverges_from_the_log_is_rejected() throws Exception {
         assertThat(put(data, null)).isEqualTo(1);
         copy(data, copy);
         assertThat(put(copy, null)).isEqualTo(2);
@@ -236,6 +236,6 @@ final class MemberFilesTest {
         delete(data.resolve("store"));
         copy(copy.resolve("store"), data.resolve("store"));
 
-        assertRefused(data, null, "was applied in term", "member remove");
+        assertRejected(data, null, "was applied in term", "member remove");
     }
 }

@@ -110,8 +110,8 @@ final class NightjarServerTest {
                 .range(RangeRequest.newBuilder().setKey(bytes(key)).build());
     }
 
-    /** The client's end of a watch stream. */
-    private static final class Watching implements StreamObserver<WatchResponse> {
+    /** Collects the responses and the final status of a watch stream. */
+    private static final class WatchRecorder implements StreamObserver<WatchResponse> {
         final BlockingQueue<WatchResponse> responses = new LinkedBlockingQueue<>();
         final CompletableFuture<Status> ended = new CompletableFuture<>();
 
@@ -131,24 +131,24 @@ final class NightjarServerTest {
         }
     }
 
-    private static Watching watch(ManagedChannel channel, String key) throws InterruptedException {
-        Watching watching = new Watching();
+    private static WatchRecorder watch(ManagedChannel channel, String key) throws InterruptedException {
+        WatchRecorder recorder = new WatchRecorder();
         WatchGrpc.newStub(channel)
-                .watch(watching)
+                .watch(recorder)
                 .onNext(WatchRequest.newBuilder()
                         .setCreateRequest(WatchCreateRequest.newBuilder()
                                 .setKey(bytes(key))
                                 .setPrevKv(true))
                         .build());
-        assertThat(watching.responses.take().getCreated()).isTrue();
-        return watching;
+        assertThat(recorder.responses.take().getCreated()).isTrue();
+        return recorder;
     }
 
     @Test
-    void what_is_put_can_be_read_and_is_told_to_watchers() throws Exception {
+    void put_is_visible_to_range_and_watch() throws Exception {
         try (NightjarServer server = start()) {
             ManagedChannel channel = connect(server);
-            Watching watching = watch(channel, "k");
+            WatchRecorder recorder = watch(channel, "k");
             assertThat(put(channel, "k", "1").getRevision()).isEqualTo(2);
             assertThat(put(channel, "k", "2").getRevision()).isEqualTo(3);
             RangeResponse read = get(channel, "k");
@@ -156,7 +156,7 @@ final class NightjarServerTest {
             assertThat(read.getKvs(0).getValue()).isEqualTo(bytes("2"));
             List<Event> events = new ArrayList<>();
             while (events.size() < 2) {
-                events.addAll(watching.responses.take().getEventsList());
+                events.addAll(recorder.responses.take().getEventsList());
             }
             assertThat(events.get(0).getKv().getModRevision()).isEqualTo(2);
             assertThat(events.get(1).getKv()).isEqualTo(read.getKvs(0));
@@ -165,7 +165,7 @@ final class NightjarServerTest {
     }
 
     @Test
-    void a_restart_keeps_identity_and_data() throws Exception {
+    void restart_preserves_identity_and_data() throws Exception {
         ResponseHeader before;
         try (NightjarServer server = start()) {
             before = put(connect(server), "k", "1");
@@ -181,33 +181,33 @@ final class NightjarServerTest {
     }
 
     @Test
-    void a_port_in_use_is_told_and_leaves_the_directory_free() throws Exception {
-        try (ServerSocket taken = new ServerSocket()) {
-            taken.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
-            ServerConfig config = config("127.0.0.1:" + taken.getLocalPort());
+    void client_port_in_use_fails_startup_and_releases_the_directory() throws Exception {
+        try (ServerSocket occupied = new ServerSocket()) {
+            occupied.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+            ServerConfig config = config("127.0.0.1:" + occupied.getLocalPort());
             assertThatThrownBy(() -> NightjarServer.start(config))
                     .isInstanceOf(StartFailure.class)
-                    .hasMessageContaining(String.valueOf(taken.getLocalPort()))
+                    .hasMessageContaining(String.valueOf(occupied.getLocalPort()))
                     .hasMessageContaining("address already in use");
         }
         start().close();
     }
 
     @Test
-    void a_peer_port_in_use_is_told_and_leaves_nothing_behind() throws Exception {
-        try (ServerSocket taken = new ServerSocket()) {
-            taken.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
-            ServerConfig config = config("127.0.0.1:0", "127.0.0.1:" + taken.getLocalPort());
+    void peer_port_in_use_fails_startup_without_leaking_threads() throws Exception {
+        try (ServerSocket occupied = new ServerSocket()) {
+            occupied.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+            ServerConfig config = config("127.0.0.1:0", "127.0.0.1:" + occupied.getLocalPort());
             assertThatThrownBy(() -> NightjarServer.start(config))
                     .isInstanceOf(StartFailure.class)
-                    .hasMessage("listen tcp 127.0.0.1:" + taken.getLocalPort() + ": bind: address already in use");
+                    .hasMessage("listen tcp 127.0.0.1:" + occupied.getLocalPort() + ": bind: address already in use");
         }
         start().close();
-        OwnThreads.awaitEnd();
+        OwnThreads.awaitExit();
     }
 
     @Test
-    void a_client_url_that_needs_a_certificate_is_refused() {
+    void https_client_url_requires_a_certificate() {
         assertThatThrownBy(() -> NightjarServer.start(ServerConfig.of(Map.of(
                         "data-dir", directory.resolve("data").toString(),
                         "listen-peer-urls", "http://127.0.0.1:0",
@@ -219,7 +219,7 @@ final class NightjarServerTest {
     }
 
     @Test
-    void a_peer_url_that_needs_a_certificate_is_refused() throws Exception {
+    void https_peer_url_requires_a_certificate() throws Exception {
         ServerConfig config = ServerConfig.of(
                 Map.of("data-dir", directory.resolve("data").toString(), "listen-peer-urls", "https://127.0.0.1:0"));
         assertThatThrownBy(() -> NightjarServer.start(config))
@@ -228,13 +228,13 @@ final class NightjarServerTest {
     }
 
     @Test
-    void the_peer_port_serves_version_and_members_and_nothing_else() throws Exception {
+    void peer_listener_serves_version_and_members_but_not_health() throws Exception {
         try (NightjarServer server = start();
                 HttpClient client = HttpClient.newHttpClient()) {
             String peer = server.peerUrls().getFirst().toString();
-            assertThat(page(client, peer + "/version").body())
+            assertThat(httpGet(client, peer + "/version").body())
                     .isEqualTo("{\"etcdserver\":\"3.7.3\",\"etcdcluster\":\"3.7.0\",\"storage\":\"3.7.0\"}");
-            HttpResponse<String> members = page(client, peer + "/members");
+            HttpResponse<String> members = httpGet(client, peer + "/members");
             String address = server.clientUrls().getFirst().toString();
             assertThat(address).doesNotEndWith(":0");
             assertThat(members.body())
@@ -242,16 +242,16 @@ final class NightjarServerTest {
                             + ",\"peerURLs\":[\"http://localhost:2380\"],\"name\":\"default\","
                             + "\"clientURLs\":[\"" + address + "\"]}]\n");
             assertThat(members.headers().firstValue("x-etcd-cluster-id")).isPresent();
-            assertThat(page(client, peer + "/health").statusCode()).isEqualTo(404);
+            assertThat(httpGet(client, peer + "/health").statusCode()).isEqualTo(404);
         }
     }
 
-    private static HttpResponse<String> page(HttpClient client, String url) throws Exception {
+    private static HttpResponse<String> httpGet(HttpClient client, String url) throws Exception {
         return client.send(HttpRequest.newBuilder(URI.create(url)).build(), HttpResponse.BodyHandlers.ofString());
     }
 
     @Test
-    void a_second_server_on_the_same_directory_is_refused() throws Exception {
+    void second_server_on_the_same_directory_is_rejected() throws Exception {
         try (NightjarServer server = start()) {
             assertThatThrownBy(this::start)
                     .isInstanceOf(StartFailure.class)
@@ -261,42 +261,42 @@ final class NightjarServerTest {
     }
 
     @Test
-    void closing_frees_the_port_and_leaves_no_thread_behind() throws Exception {
+    void close_releases_the_port_and_stops_all_threads() throws Exception {
         NightjarServer server = start();
         InetSocketAddress address = (InetSocketAddress) server.clientAddresses().getFirst();
         put(connect(server), "k", "1");
         server.close();
         server.close();
-        try (ServerSocket again = new ServerSocket()) {
-            again.setReuseAddress(true);
-            again.bind(address);
+        try (ServerSocket rebound = new ServerSocket()) {
+            rebound.setReuseAddress(true);
+            rebound.bind(address);
         }
-        OwnThreads.awaitEnd();
+        OwnThreads.awaitExit();
     }
 
     @Test
-    void an_idle_watch_does_not_hold_up_the_end_and_sees_the_server_go() throws Exception {
+    void idle_watch_does_not_delay_shutdown_and_fails_with_unavailable() throws Exception {
         Map<String, String> flags = new HashMap<>(flags("127.0.0.1:0", "127.0.0.1:0"));
-        // Calls under way may end for twice as long and five seconds.
+        // Makes the grace period 45 seconds: two election timeouts plus five.
         flags.put("election-timeout", "20000");
         NightjarServer server = NightjarServer.start(ServerConfig.of(flags));
-        Watching watching = watch(connect(server), "k");
+        WatchRecorder recorder = watch(connect(server), "k");
         long startNanos = System.nanoTime();
         server.close();
         assertThat(System.nanoTime() - startNanos).isLessThan(TimeUnit.SECONDS.toNanos(30));
-        assertThat(watching.ended.get().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
+        assertThat(recorder.ended.get().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
     }
 
     @Test
-    void an_alarm_that_the_server_has_no_name_for_does_it_no_harm() throws Exception {
+    void unknown_alarm_type_is_ignored() throws Exception {
         try (NightjarServer server = start()) {
             ManagedChannel channel = connect(server);
-            AlarmResponse answer = MaintenanceGrpc.newBlockingStub(channel)
+            AlarmResponse response = MaintenanceGrpc.newBlockingStub(channel)
                     .alarm(AlarmRequest.newBuilder()
                             .setAction(AlarmRequest.AlarmAction.ACTIVATE)
                             .setAlarmValue(99)
                             .build());
-            assertThat(answer.getAlarmsList()).isEmpty();
+            assertThat(response.getAlarmsList()).isEmpty();
             assertThat(put(channel, "k", "1").getRevision()).isEqualTo(2);
             assertThat(server.stopped()).isNotDone();
         }

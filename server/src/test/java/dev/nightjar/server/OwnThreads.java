@@ -10,33 +10,33 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
-/** The threads that servers of this process have started. */
+/** Checks for leaked server threads. */
 public final class OwnThreads {
 
     private OwnThreads() {}
 
-    /** Waits until none is left: one has left its pool a moment before it ends. */
-    public static void awaitEnd() {
-        awaitEnd(name -> true);
+    /** Waits until all server threads have exited. A thread can briefly outlive the shutdown of its pool. */
+    public static void awaitExit() {
+        awaitExit(name -> true);
     }
 
-    /** The same, where the event loops are the test's own. */
+    /** Like {@link #awaitExit()}, but ignores event loops, for tests that own them. */
     public static void awaitEndBesideLoops() {
-        awaitEnd(name -> !name.startsWith("nightjar-loop"));
+        awaitExit(name -> !name.startsWith("nightjar-loop"));
     }
 
-    private static void awaitEnd(Predicate<String> counts) {
-        long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
+    private static void awaitExit(Predicate<String> filter) {
+        long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
         while (true) {
-            List<String> left = Thread.getAllStackTraces().keySet().stream()
+            List<String> remaining = Thread.getAllStackTraces().keySet().stream()
                     .filter(Thread::isAlive)
                     .map(Thread::getName)
-                    .filter(name -> name.startsWith("nightjar-") && counts.test(name))
+                    .filter(name -> name.startsWith("nightjar-") && filter.test(name))
                     .toList();
-            if (left.isEmpty()) {
+            if (remaining.isEmpty()) {
                 return;
             }
-            assertThat(System.nanoTime()).as("threads that stay: %s", left).isLessThan(end);
+            assertThat(System.nanoTime()).as("leaked threads: %s", remaining).isLessThan(deadline);
             Thread.onSpinWait();
         }
     }

@@ -47,7 +47,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Three whole servers that show each other certificates, and whoever else comes to their peer ports. */
+/** Runs a three-member cluster with mutual TLS between peers. */
 @Timeout(120)
 final class SecureClusterTest {
     private static final int MEMBERS = 3;
@@ -111,12 +111,12 @@ final class SecureClusterTest {
         try (ExecutorService threads = Executors.newFixedThreadPool(MEMBERS)) {
             for (int i = 0; i < MEMBERS; i++) {
                 ServerConfig config = config(i, urls);
-                Metrics shown = new Metrics();
-                metrics.add(shown);
+                Metrics memberMetrics = new Metrics();
+                metrics.add(memberMetrics);
                 starts.add(CompletableFuture.supplyAsync(
                         () -> {
                             try {
-                                return NightjarServer.start(config, shown);
+                                return NightjarServer.start(config, memberMetrics);
                             } catch (StartFailure e) {
                                 throw new AssertionError(e);
                             }
@@ -134,7 +134,7 @@ final class SecureClusterTest {
         servers.forEach(NightjarServer::close);
     }
 
-    private static <T> T with(NightjarServer server, Function<KVGrpc.KVBlockingStub, T> call) {
+    private static <T> T callKv(NightjarServer server, Function<KVGrpc.KVBlockingStub, T> call) {
         ManagedChannel channel = NettyChannelBuilder.forAddress(
                         server.clientAddresses().getFirst())
                 .usePlaintext()
@@ -146,7 +146,7 @@ final class SecureClusterTest {
         }
     }
 
-    private int ask(NightjarServer server, @Nullable X509Bundle certificate, HttpRequest.Builder request, String path)
+    private int send(NightjarServer server, @Nullable X509Bundle certificate, HttpRequest.Builder request, String path)
             throws Exception {
         try (HttpClient client = HttpClient.newBuilder()
                 .sslContext(Certificates.context(authority.getCertificate(), certificate))
@@ -157,44 +157,44 @@ final class SecureClusterTest {
         }
     }
 
-    private void assertRefused(NightjarServer server, @Nullable X509Bundle certificate, String path) {
+    private void assertRejected(NightjarServer server, @Nullable X509Bundle certificate, String path) {
         HttpRequest.Builder request = HttpRequest.newBuilder().POST(HttpRequest.BodyPublishers.ofString("x"));
-        assertThatThrownBy(() -> ask(server, certificate, request, path)).isInstanceOf(IOException.class);
+        assertThatThrownBy(() -> send(server, certificate, request, path)).isInstanceOf(IOException.class);
     }
 
     @Test
-    void members_serve_together_and_strangers_get_in_nowhere() throws Exception {
-        var _ = with(
+    void cluster_replicates_and_rejects_untrusted_peer_connections() throws Exception {
+        var _ = callKv(
                 servers.getFirst(),
                 kv -> kv.put(PutRequest.newBuilder().setKey(KEY).build()));
-        assertThat(with(
+        assertThat(callKv(
                                 servers.getLast(),
                                 kv -> kv.range(
                                         RangeRequest.newBuilder().setKey(KEY).build()))
                         .getCount())
                 .isEqualTo(1);
         NightjarServer server = servers.getFirst();
-        assertThat(ask(server, Certificates.server(authority), HttpRequest.newBuilder(), "/members"))
+        assertThat(send(server, Certificates.server(authority), HttpRequest.newBuilder(), "/members"))
                 .isEqualTo(200);
         List<String> paths = new ArrayList<>(List.of("/version", "/members", "/nowhere"));
         for (PeerLane lane : PeerLane.values()) {
             paths.add("/nightjar.Peer/" + lane.name().charAt(0)
                     + lane.name().substring(1).toLowerCase(Locale.ROOT));
         }
-        X509Bundle ofAnotherPlace = Certificates.of(authority, "10.0.0.5");
+        X509Bundle wrongAddress = Certificates.of(authority, "10.0.0.5");
         for (String path : paths) {
-            assertRefused(server, ofAnotherPlace, path);
+            assertRejected(server, wrongAddress, path);
         }
-        assertRefused(server, null, "/members");
-        assertRefused(server, Certificates.server(Certificates.authority("ca")), "/members");
+        assertRejected(server, null, "/members");
+        assertRejected(server, Certificates.server(Certificates.authority("ca")), "/members");
         assertThat(log.messages())
                 .as("one line for each reason")
                 .contains("rejected connection on peer endpoint")
                 .hasSizeLessThan(paths.size());
-        assertShowsTraffic();
+        assertPeerMetrics();
     }
 
-    private void assertShowsTraffic() {
+    private void assertPeerMetrics() {
         for (int i = 0; i < MEMBERS; i++) {
             String self = servers.get(i).memberId();
             String text = metrics.get(i).text();
@@ -202,7 +202,7 @@ final class SecureClusterTest {
             for (NightjarServer server : servers) {
                 String other = server.memberId();
                 if (!other.equals(self)) {
-                    // Two that follow may have had nothing to say to each other yet.
+                    // Two followers may not have exchanged any message yet.
                     String bytes = server.leadingTerm() + servers.get(i).leadingTerm() > 0 ? "[1-9]" : "[0-9]";
                     String pair = "{Local=\"" + self + "\",Remote=\"" + other + "\"} 1\n";
                     assertThat(text)

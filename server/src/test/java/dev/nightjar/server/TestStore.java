@@ -14,7 +14,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 
-/** What tests do with a store of keys without a server around it. */
+/** Helpers for tests that use a store without a server. */
 public final class TestStore {
 
     private TestStore() {}
@@ -30,7 +30,7 @@ public final class TestStore {
                 leases);
     }
 
-    /** Gives so many keys of eight digits a value, in one revision. */
+    /** Puts the given number of eight-digit keys in one revision. */
     public static void fill(MvccStore store, int keys, String value) {
         WriteTxn txn = store.begin();
         for (int i = 0; i < keys; i++) {
@@ -43,20 +43,20 @@ public final class TestStore {
         commit(store);
     }
 
-    /** Makes visible what was written, as an entry of the log of its own. */
+    /** Commits and publishes the pending writes as one log entry. */
     public static void commit(MvccStore store) {
         var _ = store.commit(store.appliedIndex() + 1, 1);
         store.publish();
     }
 
-    /** Compacts all but the newest revision; returns whether that could do all its work, which readers may hold up. */
+    /** Compacts to the current revision. Returns false if open reads prevented the compaction from finishing. */
     public static boolean compact(MvccStore store) {
         if (store.compactedRevision() < store.currentRevision()) {
             store.compact(store.currentRevision());
             commit(store);
         }
         while (store.compaction().forgetStep(Long.MAX_VALUE)) {
-            // the next one
+            // run to completion
         }
         return store.compaction().forgottenRevision() == store.compactedRevision();
     }

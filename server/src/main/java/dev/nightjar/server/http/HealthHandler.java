@@ -55,7 +55,7 @@ final class HealthHandler implements HttpHandler {
         Check corruption = new Check("data_corruption", this::checkCorruption);
         Check serializable = new Check("serializable_read", _ -> source.serializableRead());
         Check linearizable = new Check(LINEARIZABLE_READ, _ -> source.linearizableRead());
-        Check voter = new Check("non_learner", _ -> source.learner() ? failed("not supported for learner") : PASSED);
+        Check voter = new Check("non_learner", _ -> source.isLearner() ? failed("not supported for learner") : PASSED);
         Check notStalled = new Check(STORAGE, _ -> checkStorage(StorageFault::stalled));
         Check writable = new Check(STORAGE, _ -> checkStorage(_ -> true));
         routes.put("/health", this::serveHealth);
@@ -87,7 +87,7 @@ final class HealthHandler implements HttpHandler {
                 .equals("true");
         List<String> excluded = exchange.query().getOrDefault("exclude", List.of());
         StorageFault fault = source.storageFault();
-        if (fault != null || (!serializable && !source.leaderKnown())) {
+        if (fault != null || (!serializable && !source.hasLeader())) {
             String reason = fault == null ? "RAFT NO LEADER" : "STORAGE ERROR:" + fault.reason();
             sendUnhealthy(exchange, Objects.requireNonNullElse(firstAlarm(excluded), reason));
             return;
@@ -178,7 +178,7 @@ final class HealthHandler implements HttpHandler {
 
     /** Uses a linearizable read to see all acknowledged alarm changes, unless the caller has excluded such reads. */
     private CompletableFuture<@Nullable String> checkCorruption(List<String> excluded) {
-        boolean linearize = source.leaderKnown() && !excluded.contains(LINEARIZABLE_READ);
+        boolean linearize = source.hasLeader() && !excluded.contains(LINEARIZABLE_READ);
         return (linearize ? source.linearizableRead() : PASSED)
                 .handle((_, _) -> source.alarms().contains("CORRUPT") ? "alarm activated: CORRUPT" : null);
     }

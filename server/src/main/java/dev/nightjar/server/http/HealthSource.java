@@ -19,9 +19,9 @@ public interface HealthSource {
     @Nullable
     StorageFault storageFault();
 
-    boolean leaderKnown();
+    boolean hasLeader();
 
-    boolean learner();
+    boolean isLearner();
 
     /** Reads one key locally. Completes with null on success, otherwise with the error text. */
     CompletableFuture<@Nullable String> serializableRead();

@@ -69,9 +69,9 @@ public final class MonitoringHandler implements HttpHandler {
         response.send(exchange);
     }
 
-    /** Whether the list names gzip, other than with the quality zero. */
-    static boolean acceptsGzip(String accepted) {
-        for (String part : accepted.split(",", -1)) {
+    /** Returns whether an {@code Accept-Encoding} value lists gzip with a non-zero quality. */
+    static boolean acceptsGzip(String acceptEncoding) {
+        for (String part : acceptEncoding.split(",", -1)) {
             String coding = part.strip();
             if (coding.equals("gzip") || coding.startsWith("gzip;")) {
                 return !coding.replace(" ", "").matches("gzip;q=0(\\.0*)?");
@@ -82,17 +82,17 @@ public final class MonitoringHandler implements HttpHandler {
 
     private static byte[] gzip(byte[] text) {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream(text.length / 8);
-        try (GZIPOutputStream out = new QuickGzip(bytes)) {
+        try (GZIPOutputStream out = new FastGzipOutputStream(bytes)) {
             out.write(text);
         } catch (IOException e) {
-            throw new UncheckedIOException(e); // memory does not fail
+            throw new UncheckedIOException(e); // not thrown by an in-memory stream
         }
         return bytes.toByteArray();
     }
 
-    /** Metrics are so regular that they become small in any case, with half of the work. */
-    private static final class QuickGzip extends GZIPOutputStream {
-        QuickGzip(OutputStream out) throws IOException {
+    /** Uses the fastest level, which halves the CPU time and still compresses metrics well. */
+    private static final class FastGzipOutputStream extends GZIPOutputStream {
+        FastGzipOutputStream(OutputStream out) throws IOException {
             super(out);
             def.setLevel(Deflater.BEST_SPEED);
         }

@@ -16,18 +16,18 @@ import java.util.concurrent.Semaphore;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** A node as the health pages see it. Any thread. */
+/** The {@link HealthSource} of a running node. Thread-safe. */
 public final class NodeHealth implements HealthSource {
-    /** A key that nobody can write: reading it touches everything that a read needs. */
-    private static final byte[] EMPTY_KEY = {0};
+    /** An arbitrary key; reading it exercises the whole read path. */
+    private static final byte[] PROBE_KEY = {0};
 
-    /** A waiting check keeps its HTTP request in memory, even after the client has gone. */
+    /** Bounds memory: a waiting check retains its HTTP request even after the client has disconnected. */
     private static final int MAX_WAITING_READS = 128;
 
     private final Node node;
     private final Semaphore waitingReads = new Semaphore(MAX_WAITING_READS);
 
-    /** Reported while too many checks wait, so that a flood cannot make a healthy member look unready. */
+    /** Reported while the limit is reached, so that a flood of checks cannot make a healthy member look unready. */
     private volatile @Nullable ApiError lastReadError;
 
     public NodeHealth(Node node) {
@@ -37,7 +37,7 @@ public final class NodeHealth implements HealthSource {
     @Override
     public Set<String> alarms() {
         if (node.store().corruption().isDone()) {
-            return Set.of(AlarmType.CORRUPT.name()); // of this member only, which is about to stop
+            return Set.of(AlarmType.CORRUPT.name()); // local corruption; the member is about to stop
         }
         return node.alarms().all().stream()
                 .map(AlarmMember::getAlarm)
@@ -51,18 +51,18 @@ public final class NodeHealth implements HealthSource {
     }
 
     @Override
-    public boolean leaderKnown() {
+    public boolean hasLeader() {
         return node.leaderKnown();
     }
 
     @Override
-    public boolean learner() {
+    public boolean isLearner() {
         return node.isLearner();
     }
 
     @Override
     public CompletableFuture<@Nullable String> serializableRead() {
-        node.store().range(RangeQuery.of(EMPTY_KEY));
+        node.store().range(RangeQuery.of(PROBE_KEY));
         return CompletableFuture.completedFuture(null);
     }
 
@@ -70,21 +70,22 @@ public final class NodeHealth implements HealthSource {
     public CompletableFuture<@Nullable String> linearizableRead() {
         StorageFault fault = node.storageFault();
         if (fault != null) {
-            return CompletableFuture.completedFuture(fault.reason()); // the read could wait until it times out
+            return CompletableFuture.completedFuture(fault.reason()); // a read could block until its timeout
         }
         if (!waitingReads.tryAcquire()) {
-            return CompletableFuture.completedFuture(text(node.leaderKnown() ? lastReadError : ApiError.NO_LEADER));
+            return CompletableFuture.completedFuture(
+                    errorText(node.leaderKnown() ? lastReadError : ApiError.NO_LEADER));
         }
-        CompletableFuture<@Nullable String> done = new CompletableFuture<>();
+        CompletableFuture<@Nullable String> result = new CompletableFuture<>();
         node.afterReadBarrier(Runnable::run, error -> {
             lastReadError = error;
             waitingReads.release();
-            done.complete(text(error));
+            result.complete(errorText(error));
         });
-        return done;
+        return result;
     }
 
-    private static @Nullable String text(@Nullable ApiError error) {
+    private static @Nullable String errorText(@Nullable ApiError error) {
         return error == null ? null : error.text();
     }
 }

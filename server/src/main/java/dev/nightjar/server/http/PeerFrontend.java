@@ -15,14 +15,13 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
- * The pages of the port for members: {@code /version} and {@code /members}, which a member that joins reads. Called on
- * event loops; has no state of its own.
+ * Serves {@code /version} and {@code /members} on the peer listener, which joining members query. Called on event
+ * loops.
  */
 public final class PeerFrontend implements HttpHandler {
-    /** Header with the id of the cluster. */
     public static final String CLUSTER_ID = "X-Etcd-Cluster-ID";
 
-    /** Header by which a member that joins knows that the others speak its language. */
+    /** Identifies a Nightjar cluster to a joining member, as the peer protocol is not compatible with etcd's. */
     public static final String NIGHTJAR_VERSION = "X-Nightjar-Version";
 
     private final Supplier<List<Member>> members;
@@ -30,9 +29,8 @@ public final class PeerFrontend implements HttpHandler {
     private final Supplier<String> clusterVersion;
 
     /**
-     * @param members the members as this one knows them
-     * @param clusterId in its text form
-     * @param clusterVersion three numbers
+     * @param clusterId the cluster ID in hexadecimal
+     * @param clusterVersion supplies {@code major.minor.patch}
      */
     public PeerFrontend(Supplier<List<Member>> members, String clusterId, Supplier<String> clusterVersion) {
         this.members = members;

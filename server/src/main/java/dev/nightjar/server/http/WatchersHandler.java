@@ -87,21 +87,21 @@ public final class WatchersHandler implements HttpHandler {
         }
     }
 
-    private static String text(WatchSurvey survey, int most) {
-        List<WatcherView> slowest = survey.slowest(most);
-        Map<String, Object> page = new LinkedHashMap<>();
-        page.put("revision", survey.revision());
-        page.put("totals", totals(survey.totals()));
-        page.put(
+    private static String text(WatchSurvey stats, int limit) {
+        List<WatcherView> slowest = stats.slowest(limit);
+        Map<String, Object> fields = new LinkedHashMap<>();
+        fields.put("revision", stats.revision());
+        fields.put("totals", totals(stats.totals()));
+        fields.put(
                 "streams",
                 slowest.stream()
                         .map(WatcherView::stream)
                         .distinct()
                         .map(WatchersHandler::stream)
                         .toList());
-        page.put("watchers", slowest.stream().map(WatchersHandler::watcher).toList());
+        fields.put("watchers", slowest.stream().map(WatchersHandler::watcher).toList());
         StringBuilder out = new StringBuilder();
-        JsonText.appendValue(out, page);
+        JsonText.appendValue(out, fields);
         return out.append('\n').toString();
     }
 
@@ -143,24 +143,24 @@ public final class WatchersHandler implements HttpHandler {
         return fields;
     }
 
-    /** Options by their names in the API. */
+    /** Returns the API names of the options that are set. */
     private static List<String> options(WatchOptions options) {
         List<String> names = new ArrayList<>();
-        add(names, options.progressNotify(), "progress_notify");
-        add(names, options.noPut(), "noput");
-        add(names, options.noDelete(), "nodelete");
-        add(names, options.previous(), "prev_kv");
-        add(names, options.fragment(), "fragment");
+        addIf(names, options.progressNotify(), "progress_notify");
+        addIf(names, options.noPut(), "noput");
+        addIf(names, options.noDelete(), "nodelete");
+        addIf(names, options.previous(), "prev_kv");
+        addIf(names, options.fragment(), "fragment");
         return names;
     }
 
-    private static void add(List<String> names, boolean wanted, String name) {
-        if (wanted) {
+    private static void addIf(List<String> names, boolean isSet, String name) {
+        if (isSet) {
             names.add(name);
         }
     }
 
-    /** Text as it is; other bytes under a name that says what they are. */
+    /** Adds printable UTF-8 as is, and other bytes in Base64 under the name suffixed with {@code _base64}. */
     private static void putBytes(Map<String, Object> fields, String name, byte[] bytes) {
         String text = printable(bytes);
         if (text == null) {

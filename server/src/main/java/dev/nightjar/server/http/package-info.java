@@ -3,10 +3,10 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * What is answered to plain HTTP: health, version, metrics, and pages for operators below {@code /debug/}. Purpose: the
- * paths, bodies and codes that load balancers, kubelets and Prometheus know from etcd. Requests come in on event loops;
- * what takes a while is made on an executor. May depend on wire, config, observe and {@code core.cluster}. Start
- * reading at {@link dev.nightjar.server.http.HttpFrontend}.
+ * The HTTP endpoints other than the JSON gateway: health, version, metrics and {@code /debug/}, with etcd's paths,
+ * bodies and status codes. Handlers are called on event loops and move slow work to an executor.
+ *
+ * <p>Start with {@link dev.nightjar.server.http.ClientHandler}, which routes the requests of the client listeners.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.http;

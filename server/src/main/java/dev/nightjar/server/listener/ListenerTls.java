@@ -41,17 +41,22 @@ public final class ListenerTls {
      */
     static TlsEndpoint open(TlsConfig config, TlsEndpoint.Side side, List<ServerUrl> urls, Path fixtures)
             throws TlsFilesException {
-        return TlsEndpoint.open(config.hasFiles() ? config : withOwn(config, urls, fixtures), side);
+        return TlsEndpoint.open(config.hasFiles() ? config : withSelfSigned(config, urls, fixtures), side);
     }
 
-    private static TlsConfig withOwn(TlsConfig config, List<ServerUrl> urls, Path fixtures) throws TlsFilesException {
+    private static TlsConfig withSelfSigned(TlsConfig config, List<ServerUrl> urls, Path fixtures)
+            throws TlsFilesException {
         List<String> hosts = urls.stream()
                 .map(url -> url.host().isEmpty() ? "localhost" : url.host())
                 .distinct()
                 .toList();
-        CertificateMaker.Pair made = CertificateMaker.provide(
+        CertificateMaker.Pair generated = CertificateMaker.provide(
                 fixtures, hosts, Instant.now(), config.terms().selfSignedYears());
         return new TlsConfig(
-                made.certificate().toString(), made.key().toString(), false, config.clients(), config.terms());
+                generated.certificate().toString(),
+                generated.key().toString(),
+                false,
+                config.clients(),
+                config.terms());
     }
 }

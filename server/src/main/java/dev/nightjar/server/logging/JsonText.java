@@ -11,14 +11,13 @@ import java.util.Collection;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Writes values as JSON. Stateless. */
+/** Writes Java values as JSON. */
 public final class JsonText {
     private JsonText() {}
 
-    /** A value of any kind; what JSON has no form for becomes a string, a duration Go's text. */
+    /** Appends any value. Durations are written in Go syntax, and types without a JSON equivalent as strings. */
     public static void appendValue(StringBuilder out, @Nullable Object value) {
-        // Texts, by far the most, first; and no switch over types, which makes a class when it is first reached: at
-        // each start.
+        // Strings are the most common case. A pattern switch would generate a class on first use and slow down startup.
         if (value instanceof String text) {
             JsonString.append(out, text);
         } else if (value == null || value instanceof Boolean) {
@@ -46,7 +45,7 @@ public final class JsonText {
         }
     }
 
-    /** What a field called error shows of an exception. */
+    /** Returns the text of an exception for an {@code error} field: its message, or else its class name. */
     public static String describe(Throwable failure) {
         String message = failure.getMessage();
         return message == null || message.isEmpty() ? failure.getClass().getName() : message;

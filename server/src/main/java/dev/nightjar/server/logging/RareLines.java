@@ -10,33 +10,33 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Keeps from the log what others can cause as often as they like: the same is told once a minute, and no more than a
- * hundred different things are. Any thread.
+ * Rate-limits log messages that remote parties can trigger: each key is allowed once per minute, and at most 100 keys
+ * per minute. Thread-safe.
  */
 public final class RareLines {
-    static final long PAUSE_NANOS = TimeUnit.MINUTES.toNanos(1);
+    static final long INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-    /** Some lines for each member of the largest cluster; strangers who all say something else get no more. */
-    static final int MOST = 100;
+    /** Enough for a few messages per member, while bounding what a flood of distinct keys can log. */
+    static final int MAX_KEYS = 100;
 
     private final LongSupplier nanoTime;
 
-    /** When each thing was told, oldest first; guarded by this object's lock, which is held for microseconds. */
-    private final LinkedHashMap<String, Long> told = new LinkedHashMap<>();
+    /** The time at which each key was last allowed, oldest first. Guarded by this. */
+    private final LinkedHashMap<String, Long> lastAllowed = new LinkedHashMap<>();
 
-    /** @param nanoTime a steady clock */
+    /** @param nanoTime a monotonic clock */
     public RareLines(LongSupplier nanoTime) {
         this.nanoTime = nanoTime;
     }
 
-    /** Whether a thing may be told now; it counts as told then. */
-    public synchronized boolean mayTell(String thing) {
+    /** Returns whether a message with this key may be logged now, and if so records it. */
+    public synchronized boolean mayTell(String key) {
         long now = nanoTime.getAsLong();
-        for (Map.Entry<String, Long> oldest = told.firstEntry();
-                oldest != null && now - oldest.getValue() >= PAUSE_NANOS;
-                oldest = told.firstEntry()) {
-            told.pollFirstEntry();
+        for (Map.Entry<String, Long> oldest = lastAllowed.firstEntry();
+                oldest != null && now - oldest.getValue() >= INTERVAL_NANOS;
+                oldest = lastAllowed.firstEntry()) {
+            lastAllowed.pollFirstEntry();
         }
-        return told.size() < MOST && told.putIfAbsent(thing, now) == null;
+        return lastAllowed.size() < MAX_KEYS && lastAllowed.putIfAbsent(key, now) == null;
     }
 }

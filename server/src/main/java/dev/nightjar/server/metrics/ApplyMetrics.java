@@ -12,16 +12,16 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Puts the durations of commands into their histograms. Owned by the apply thread. */
+/** Records apply latency. Not thread-safe; confined to the apply thread. */
 public final class ApplyMetrics implements ApplyObserver {
     private final Metrics metrics;
-    private final SlowApplies slowApplies;
+    private final SlowApplyLogger slowApplies;
     private final Map<String, DistributionDataPoint> successes = new HashMap<>();
     private final Map<String, DistributionDataPoint> failures = new HashMap<>();
 
     public ApplyMetrics(Metrics metrics, Duration slowThreshold) {
         this.metrics = metrics;
-        this.slowApplies = new SlowApplies(metrics, slowThreshold);
+        this.slowApplies = new SlowApplyLogger(metrics, slowThreshold);
     }
 
     @Override
@@ -36,6 +36,6 @@ public final class ApplyMetrics implements ApplyObserver {
                 .computeIfAbsent(
                         type.label(body), op -> metrics.applyDuration.labelValues(op, Boolean.toString(success), "v3"))
                 .observe(Metrics.seconds(nanos));
-        slowApplies.command(type, body, result, nanos);
+        slowApplies.onApply(type, body, result, nanos);
     }
 }

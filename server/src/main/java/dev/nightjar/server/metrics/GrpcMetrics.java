@@ -19,8 +19,8 @@ import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Counts calls and messages for each method, under the names that Go servers use. Called on the event loops; the series
- * of all served methods exist from the start, each with every status code, so counting is a look-up and an addition.
+ * Counts RPCs and messages per method, under the names of go-grpc-prometheus. All series are created up front, so
+ * recording is one map lookup and an increment. Thread-safe.
  */
 public final class GrpcMetrics implements WireObserver {
 
@@ -80,8 +80,8 @@ public final class GrpcMetrics implements WireObserver {
         Series series = byMethod.get(fullMethod);
         if (series != null) {
             Objects.requireNonNull(series.handled.get(code)).increment();
-            if (series.handling != null) {
-                series.handling.observe(Metrics.seconds(nanos));
+            if (series.latency != null) {
+                series.latency.observe(Metrics.seconds(nanos));
             }
         }
     }
@@ -117,7 +117,7 @@ public final class GrpcMetrics implements WireObserver {
         };
     }
 
-    /** The code's name in Go: {@code NOT_FOUND} is {@code NotFound}, but {@code OK} stays. */
+    /** Returns the name that grpc-go uses, such as {@code NotFound}. */
     static String codeName(Status.Code code) {
         if (code == Status.Code.OK) {
             return "OK";
@@ -138,11 +138,11 @@ public final class GrpcMetrics implements WireObserver {
         final LongAdder received = new LongAdder();
         final LongAdder sent = new LongAdder();
         final Map<Status.Code, LongAdder> handled = new EnumMap<>(Status.Code.class);
-        final @Nullable DistributionDataPoint handling;
+        final @Nullable DistributionDataPoint latency;
         final boolean watch;
 
-        Series(@Nullable DistributionDataPoint handling, boolean watch) {
-            this.handling = handling;
+        Series(@Nullable DistributionDataPoint latency, boolean watch) {
+            this.latency = latency;
             this.watch = watch;
             for (Status.Code code : Status.Code.values()) {
                 handled.put(code, new LongAdder());

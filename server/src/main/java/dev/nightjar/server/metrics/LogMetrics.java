@@ -12,16 +12,16 @@ import java.util.concurrent.atomic.LongAdder;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Measures the log's writes and syncs, and what it is held up by. */
+/** Records Raft log I/O, late heartbeats and snapshot transfers, and logs warnings for slow ones. Thread-safe. */
 public final class LogMetrics implements LogObserver {
     private static final Logger LOG = LoggerFactory.getLogger(LogMetrics.class);
 
-    /** A disk that takes longer holds up every write. */
-    private static final Duration SLOW_SYNC = Duration.ofSeconds(1);
+    /** etcd's threshold for the same warning. */
+    private static final Duration SLOW_SYNC_THRESHOLD = Duration.ofSeconds(1);
 
     private final Metrics metrics;
     private final LongAdder bytes = new LongAdder();
-    private final RareLines lines = new RareLines(System::nanoTime);
+    private final RareLines logLimiter = new RareLines(System::nanoTime);
 
     private volatile Runnable snapshotRejectionListener = () -> {};
 
@@ -30,7 +30,7 @@ public final class LogMetrics implements LogObserver {
         metrics.walWriteBytes.bind(bytes::sum);
     }
 
-    /** Sets what to run when a follower rejects this member's snapshot. */
+    /** Sets the listener to run when a follower rejects a snapshot from this member. */
     public void onSnapshotRejected(Runnable listener) {
         snapshotRejectionListener = listener;
     }
@@ -43,10 +43,10 @@ public final class LogMetrics implements LogObserver {
 
     @Override
     public void synced(long nanos) {
-        if (nanos > SLOW_SYNC.toNanos()) {
+        if (nanos > SLOW_SYNC_THRESHOLD.toNanos()) {
             LOG.atWarn()
                     .addKeyValue("took", Duration.ofNanos(nanos))
-                    .addKeyValue("expected-duration", SLOW_SYNC)
+                    .addKeyValue("expected-duration", SLOW_SYNC_THRESHOLD)
                     .log("slow fdatasync");
         }
         metrics.walFsyncDuration.observe(Metrics.seconds(nanos));
@@ -55,7 +55,7 @@ public final class LogMetrics implements LogObserver {
     @Override
     public void heartbeatLate(MemberId follower, long nanos) {
         metrics.lateHeartbeats.inc();
-        if (lines.mayTell(follower.toString())) {
+        if (logLimiter.mayTell(follower.toString())) {
             LOG.atWarn()
                     .addKeyValue("to", follower.toString())
                     .addKeyValue("exceeded-duration", Duration.ofNanos(nanos))
@@ -66,11 +66,11 @@ public final class LogMetrics implements LogObserver {
 
     @Override
     public Transfer snapshotTo(MemberId follower) {
-        Transfer measured = startTransfer(metrics.snapshotSends, "sent database snapshot", follower);
+        Transfer transfer = startTransfer(metrics.snapshotSends, "sent database snapshot", follower);
         return new Transfer() {
             @Override
-            public void ended(boolean arrived) {
-                measured.ended(arrived);
+            public void ended(boolean succeeded) {
+                transfer.ended(succeeded);
             }
 
             @Override

@@ -7,9 +7,9 @@ package dev.nightjar.server.metrics;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import java.time.InstantSource;
 
-/** Measures what the store does by itself. Any thread. */
+/** Records the durations of store commits, compactions, snapshots and other maintenance. Thread-safe. */
 public final class MaintenanceMetrics implements MaintenanceObserver {
-    private static final double NANOS_IN_MILLI = 1e6;
+    private static final double NANOS_PER_MILLI = 1e6;
 
     private final Metrics metrics;
     private final InstantSource clock;
@@ -28,18 +28,18 @@ public final class MaintenanceMetrics implements MaintenanceObserver {
 
     @Override
     public void compactionStep(long nanos) {
-        metrics.compactionPause.observe(nanos / NANOS_IN_MILLI);
+        metrics.compactionPause.observe(nanos / NANOS_PER_MILLI);
     }
 
     @Override
     public void compacted(long nanos) {
-        metrics.compactionDuration.observe(nanos / NANOS_IN_MILLI);
+        metrics.compactionDuration.observe(nanos / NANOS_PER_MILLI);
         lastCompactionSeconds = clock.instant().getEpochSecond();
     }
 
     @Override
     public void packingStep(long nanos) {
-        metrics.mergePause.observe(nanos / NANOS_IN_MILLI);
+        metrics.mergePause.observe(nanos / NANOS_PER_MILLI);
     }
 
     @Override

@@ -18,10 +18,10 @@ import java.util.Comparator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Prometheus' text format 0.0.4, byte for byte as a Go program writes it. Stateless.
+ * Writes the Prometheus text format 0.0.4 exactly as the Go client does.
  *
- * <p>The library's own writer is not used because it adds {@code _total} to each counter that lacks it, and etcd has
- * such counters ({@code etcd_server_health_success}).
+ * <p>The Java client's writer is unsuitable because it appends {@code _total} to counters that lack it, such as
+ * {@code etcd_server_health_success}.
  */
 final class MetricsText {
 
@@ -30,7 +30,7 @@ final class MetricsText {
     static String write(MetricSnapshots snapshots) {
         StringBuilder out = new StringBuilder(64 * 1024);
         snapshots.stream()
-                .filter(family -> !family.getDataPoints().isEmpty()) // as etcd does it
+                .filter(family -> !family.getDataPoints().isEmpty()) // etcd omits families without series
                 .sorted(Comparator.comparing(MetricsText::name))
                 .forEach(family -> append(out, family));
         return out.toString();
@@ -44,21 +44,22 @@ final class MetricsText {
         String name = name(family);
         switch (family) {
             case CounterSnapshot counter -> {
-                head(out, family, "counter");
-                counter.getDataPoints().forEach(point -> sample(out, name, point.getLabels(), point.getValue()));
+                appendHeader(out, family, "counter");
+                counter.getDataPoints().forEach(point -> appendSample(out, name, point.getLabels(), point.getValue()));
             }
             case GaugeSnapshot gauge -> {
-                head(out, family, "gauge");
-                gauge.getDataPoints().forEach(point -> sample(out, name, point.getLabels(), point.getValue()));
+                appendHeader(out, family, "gauge");
+                gauge.getDataPoints().forEach(point -> appendSample(out, name, point.getLabels(), point.getValue()));
             }
             case HistogramSnapshot histogram -> {
-                head(out, family, "histogram");
+                appendHeader(out, family, "histogram");
                 histogram.getDataPoints().forEach(point -> appendHistogram(out, name, point));
             }
             case SummarySnapshot summary -> {
-                head(out, family, "summary");
+                appendHeader(out, family, "summary");
                 summary.getDataPoints()
-                        .forEach(point -> sumAndCount(out, name, point, point.getSum(), (double) point.getCount()));
+                        .forEach(point ->
+                                appendSumAndCount(out, name, point, point.getSum(), (double) point.getCount()));
             }
             default -> throw new IllegalStateException("no text form for " + family.getClass());
         }
@@ -67,22 +68,23 @@ final class MetricsText {
     private static void appendHistogram(
             StringBuilder out, String name, HistogramSnapshot.HistogramDataPointSnapshot point) {
         ClassicHistogramBuckets buckets = point.getClassicBuckets();
-        double below = 0;
+        double cumulative = 0;
         for (int i = 0; i < buckets.size(); i++) {
-            below += (double) buckets.getCount(i);
+            cumulative += (double) buckets.getCount(i);
             StringBuilder bound = new StringBuilder();
             appendFloat(bound, buckets.getUpperBound(i));
-            sample(out, name + "_bucket", point.getLabels(), bound.toString(), below);
+            appendSample(out, name + "_bucket", point.getLabels(), bound.toString(), cumulative);
         }
-        sumAndCount(out, name, point, point.getSum(), below);
+        appendSumAndCount(out, name, point, point.getSum(), cumulative);
     }
 
-    private static void sumAndCount(StringBuilder out, String name, DataPointSnapshot point, double sum, double count) {
-        sample(out, name + "_sum", point.getLabels(), sum);
-        sample(out, name + "_count", point.getLabels(), count);
+    private static void appendSumAndCount(
+            StringBuilder out, String name, DataPointSnapshot point, double sum, double count) {
+        appendSample(out, name + "_sum", point.getLabels(), sum);
+        appendSample(out, name + "_count", point.getLabels(), count);
     }
 
-    private static void head(StringBuilder out, MetricSnapshot family, String type) {
+    private static void appendHeader(StringBuilder out, MetricSnapshot family, String type) {
         String name = name(family);
         String help = family.getMetadata().getHelp();
         out.append("# HELP ").append(name).append(' ');
@@ -90,24 +92,25 @@ final class MetricsText {
         out.append("\n# TYPE ").append(name).append(' ').append(type).append('\n');
     }
 
-    private static void sample(StringBuilder out, String name, Labels labels, double value) {
-        sample(out, name, labels, null, value);
+    private static void appendSample(StringBuilder out, String name, Labels labels, double value) {
+        appendSample(out, name, labels, null, value);
     }
 
-    private static void sample(StringBuilder out, String name, Labels labels, @Nullable String bound, double value) {
+    private static void appendSample(
+            StringBuilder out, String name, Labels labels, @Nullable String bound, double value) {
         out.append(name);
-        char next = '{';
+        char separator = '{';
         for (int i = 0; i < labels.size(); i++) {
-            out.append(next).append(labels.getName(i)).append("=\"");
+            out.append(separator).append(labels.getName(i)).append("=\"");
             appendEscaped(out, labels.getValue(i));
             out.append('"');
-            next = ',';
+            separator = ',';
         }
         if (bound != null) {
-            out.append(next).append("le=\"").append(bound).append('"');
-            next = ',';
+            out.append(separator).append("le=\"").append(bound).append('"');
+            separator = ',';
         }
-        if (next == ',') {
+        if (separator == ',') {
             out.append('}');
         }
         out.append(' ');
@@ -137,7 +140,7 @@ final class MetricsText {
         }
     }
 
-    /** Below 1e-4 and from 1e6 on with an exponent. */
+    /** Uses an exponent below 1e-4 and from 1e6 upwards. */
     private static void appendDecimal(StringBuilder out, BigDecimal number) {
         int exponent = number.precision() - number.scale() - 1;
         if (exponent >= -4 && exponent < 6) {

@@ -15,7 +15,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
-/** Shows a node's figures: each is read where it lives when somebody asks. Stateless. */
+/** Binds the metrics that are read from the node and its store at scrape time. */
 public final class NodeMetrics {
     private NodeMetrics() {}
 
@@ -48,12 +48,12 @@ public final class NodeMetrics {
         FeatureGates.stages()
                 .forEach((name, stage) ->
                         metrics.features.labelValues(name, stage).set(features.isOn(name) ? 1 : 0));
-        showStore(metrics, node.store());
-        showCounts(metrics, node.counts());
-        new WatchFigures(() -> node.surveyWatches(0), WatchFigures.PATIENCE).show(metrics);
+        bindStore(metrics, node.store());
+        bindCounts(metrics, node.counts());
+        new WatchLagMetrics(() -> node.surveyWatches(0), WatchLagMetrics.COLLECT_TIMEOUT).bind(metrics);
     }
 
-    private static void showStore(Metrics metrics, MvccStore store) {
+    private static void bindStore(Metrics metrics, MvccStore store) {
         metrics.dbTotalSize.bind(store::sizeBytes);
         metrics.dbTotalSizeInUse.bind(store::sizeInUseBytes);
         metrics.removedBytes.bind(store::removedBytes);
@@ -64,7 +64,7 @@ public final class NodeMetrics {
         metrics.openReads.bind(store::pinnedRevisions);
     }
 
-    private static void showCounts(Metrics metrics, OperationCounts counts) {
+    private static void bindCounts(Metrics metrics, OperationCounts counts) {
         metrics.ranges.bind(counts::ranges);
         metrics.puts.bind(counts::puts);
         metrics.deletes.bind(counts::deletes);

@@ -10,35 +10,36 @@ import dev.nightjar.server.peer.PeerObserver;
 import io.prometheus.metrics.core.datapoints.CounterDataPoint;
 import io.prometheus.metrics.core.datapoints.DistributionDataPoint;
 
-/** Counts what passes between this member and others. Any thread. */
+/** Records traffic per peer. Thread-safe. */
 public final class PeerMetrics implements PeerObserver {
-    /** Whoever says to be a member and is in no list, so that strangers make no series of their own. */
+    /** The label for IDs that are not in the cluster, so that unknown senders cannot create series. */
     private static final String UNKNOWN = "unknown";
 
     private final Metrics metrics;
-    private final MemberId self;
-    private final AddressBook book;
+    private final MemberId localId;
+    private final AddressBook addresses;
 
-    public PeerMetrics(Metrics metrics, MemberId self, AddressBook book) {
+    public PeerMetrics(Metrics metrics, MemberId localId, AddressBook addresses) {
         this.metrics = metrics;
-        this.self = self;
-        this.book = book;
+        this.localId = localId;
+        this.addresses = addresses;
     }
 
     @Override
     public Traffic with(MemberId member) {
-        return new Counts(member.equals(self) || book.members().containsKey(member) ? member.toString() : UNKNOWN);
+        return new PeerSeries(
+                member.equals(localId) || addresses.members().containsKey(member) ? member.toString() : UNKNOWN);
     }
 
     /** The series of one member. */
-    private final class Counts implements Traffic {
+    private final class PeerSeries implements Traffic {
         private final String member;
         private final CounterDataPoint sentBytes;
         private final CounterDataPoint receivedBytes;
         private final CounterDataPoint sendFailures;
         private final DistributionDataPoint roundTrip;
 
-        Counts(String member) {
+        PeerSeries(String member) {
             this.member = member;
             sentBytes = metrics.peerBytesSent.labelValues(member);
             receivedBytes = metrics.peerBytesReceived.labelValues(member);
@@ -73,7 +74,7 @@ public final class PeerMetrics implements PeerObserver {
 
         @Override
         public void disconnected() {
-            metrics.peerDisconnects.labelValues(self.toString(), member).inc();
+            metrics.peerDisconnects.labelValues(localId.toString(), member).inc();
         }
     }
 }

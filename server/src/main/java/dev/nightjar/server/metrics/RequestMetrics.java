@@ -22,25 +22,25 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Puts the durations of requests into their histograms. Immutable; called on the loops. */
+/** Records request latency and outcomes. Thread-safe. */
 public final class RequestMetrics implements RequestObserver {
-    /** The code of all errors that say that the log did not carry a write; other errors are results. */
+    /** The gRPC code of all errors for proposals that Raft did not commit; other errors are apply results. */
     private static final int UNAVAILABLE = 14;
 
-    /** Two series, made when they are first needed: each that is there costs every scrape some time. */
+    /** The success and failure series of a histogram, created on first use because each series slows down scrapes. */
     private static final class Series {
-        private final Function<Boolean, DistributionDataPoint> make;
+        private final Function<Boolean, DistributionDataPoint> factory;
         private volatile @Nullable DistributionDataPoint success;
         private volatile @Nullable DistributionDataPoint failure;
 
-        Series(Function<Boolean, DistributionDataPoint> make) {
-            this.make = make;
+        Series(Function<Boolean, DistributionDataPoint> factory) {
+            this.factory = factory;
         }
 
         void observe(boolean succeeded, long nanos) {
             DistributionDataPoint series = succeeded ? success : failure;
             if (series == null) {
-                series = make.apply(succeeded); // the same to whoever else comes here now
+                series = factory.apply(succeeded); // benign race: all threads get the same instance
                 if (succeeded) {
                     success = series;
                 } else {
@@ -58,23 +58,23 @@ public final class RequestMetrics implements RequestObserver {
     private final Series rangeReads;
     private final CounterDataPoint watchRequestsFailed;
     private final OperationCounts counts;
-    private final SlowApplies slowApplies;
+    private final SlowApplyLogger slowApplies;
 
     public RequestMetrics(Metrics metrics, OperationCounts counts, Duration slowThreshold) {
         this.metrics = metrics;
-        this.slowApplies = new SlowApplies(metrics, slowThreshold);
+        this.slowApplies = new SlowApplyLogger(metrics, slowThreshold);
         Stream.concat(
                         Arrays.stream(CommandType.values()).map(CommandType::label),
                         Arrays.stream(AuthChange.values()).map(AuthChange::label))
-                .forEach(type -> writes.put(type, requests(metrics, type)));
-        this.ranges = requests(metrics, "Range");
-        this.txnReads = requests(metrics, "ReadonlyTxn");
+                .forEach(type -> writes.put(type, requestSeries(metrics, type)));
+        this.ranges = requestSeries(metrics, "Range");
+        this.txnReads = requestSeries(metrics, "ReadonlyTxn");
         this.rangeReads = new Series(success -> metrics.rangeDuration.labelValues(success.toString()));
         this.watchRequestsFailed = metrics.streamFailures.labelValues("watch", "receive");
         this.counts = counts;
     }
 
-    private static Series requests(Metrics metrics, String type) {
+    private static Series requestSeries(Metrics metrics, String type) {
         return new Series(success -> metrics.requestDuration.labelValues(success.toString(), type));
     }
 
@@ -88,7 +88,7 @@ public final class RequestMetrics implements RequestObserver {
 
     @Override
     public void ranged(boolean success, long nanos, byte[] request) {
-        slowApplies.read("range", RangeRequest.parser(), request, nanos);
+        slowApplies.onRead("range", RangeRequest.parser(), request, nanos);
         counts.range();
         ranges.observe(success, nanos);
         rangeReads.observe(success, nanos);
@@ -96,7 +96,7 @@ public final class RequestMetrics implements RequestObserver {
 
     @Override
     public void txnRead(boolean success, long nanos, byte[] request) {
-        slowApplies.read("txn", TxnRequest.parser(), request, nanos);
+        slowApplies.onRead("txn", TxnRequest.parser(), request, nanos);
         txnReads.observe(success, nanos);
     }
 

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Counts streams, watchers by state, events and what goes wrong with them. Any thread. */
+/** Counts watch streams, watchers by state, events and failures, and warns about stalled streams. Thread-safe. */
 public final class WatchMetrics implements WatchObserver {
     private static final Logger LOG = LoggerFactory.getLogger(WatchMetrics.class);
     private static final long STALL_WARNING_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
@@ -53,12 +53,12 @@ public final class WatchMetrics implements WatchObserver {
         failures = metrics.streamFailures.labelValues("watch", "send");
     }
 
-    private LongAdder of(WatcherState state) {
+    private LongAdder counter(WatcherState state) {
         return Objects.requireNonNull(watchers.get(state));
     }
 
     private long count(WatcherState state) {
-        return of(state).sum();
+        return counter(state).sum();
     }
 
     @Override
@@ -73,8 +73,8 @@ public final class WatchMetrics implements WatchObserver {
 
     @Override
     public void watcherMoved(WatcherState from, WatcherState to) {
-        of(from).decrement();
-        of(to).increment();
+        counter(from).decrement();
+        counter(to).increment();
     }
 
     @Override

@@ -32,15 +32,15 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes a span of each call that is to be traced: because the caller traces it, as its metadata {@code traceparent}
- * says, or by chance. Any thread.
+ * Creates a span for each sampled call. A call with a {@code traceparent} header follows the client's sampling
+ * decision; others are sampled at the configured rate. Thread-safe.
  */
 public final class Tracing implements AutoCloseable {
-    /** Spans that wait for the collector, some hundred bytes each; what comes beyond them is dropped. */
-    private static final int QUEUE = 2048;
+    /** Spans beyond this are dropped. Each takes a few hundred bytes. */
+    private static final int MAX_QUEUED_SPANS = 2048;
 
-    /** For the last spans, when the server ends: the first connection of a program takes a second or two. */
-    private static final int GOODBYE_SECONDS = 3;
+    /** Allows for the final export, whose connection may take a second or two to establish. */
+    private static final int SHUTDOWN_TIMEOUT_SECONDS = 3;
 
     private static final double MILLION = 1e6;
 
@@ -52,61 +52,61 @@ public final class Tracing implements AutoCloseable {
         this.tracer = provider.get("dev.nightjar.server");
     }
 
-    /** Begins to trace; a collector that is not there is looked for again and again. */
+    /** Starts tracing. The collector does not have to be reachable. */
     public static Tracing start(ServerConfig.Tracing config) {
-        SpanExporter collector = new PatientExporter(
+        SpanExporter collector = new WarningSpanExporter(
                 OtlpGrpcSpanExporter.builder()
                         .setEndpoint("http://" + config.address())
-                        .setRetryPolicy(null) // the next spans are soon there, and an end need not wait for long
+                        .setRetryPolicy(null) // retries would delay shutdown; failed batches are dropped
                         .build(),
                 config.address(),
                 System::nanoTime);
-        AttributesBuilder self = Attributes.builder().put("service.name", config.serviceName());
+        AttributesBuilder resource = Attributes.builder().put("service.name", config.serviceName());
         if (!config.instanceId().isEmpty()) {
-            var _ = self.put("service.instance.id", config.instanceId());
+            var _ = resource.put("service.instance.id", config.instanceId());
         }
         return new Tracing(SdkTracerProvider.builder()
-                .setResource(Resource.getDefault().merge(Resource.create(self.build())))
+                .setResource(Resource.getDefault().merge(Resource.create(resource.build())))
                 .setSampler(Sampler.parentBased(Sampler.traceIdRatioBased(config.samplesPerMillion() / MILLION)))
                 .addSpanProcessor(BatchSpanProcessor.builder(collector)
-                        .setMaxQueueSize(QUEUE)
+                        .setMaxQueueSize(MAX_QUEUED_SPANS)
                         .build())
                 .build());
     }
 
     /**
-     * The handler of a method, with a span around each call.
+     * Wraps a handler so that its calls are traced.
      *
-     * @param method its full name, {@code package.Service/Name}
+     * @param method the full method name, {@code package.Service/Method}
      */
     public RawHandler trace(String method, RawHandler handler) {
         Attributes attributes = Attributes.of(
                 AttributeKey.stringKey("rpc.system.name"), "grpc", AttributeKey.stringKey("rpc.method"), method);
         return (call, headers) -> {
             Span span = tracer.spanBuilder(method)
-                    .setParent(callersContext(headers))
+                    .setParent(extractContext(headers))
                     .setSpanKind(SpanKind.SERVER)
                     .setAllAttributes(attributes)
                     .startSpan();
             if (!span.isRecording()) {
                 return handler.start(call, headers);
             }
-            SpannedCall spanned = new SpannedCall(call, span, tracer);
-            return spanned.listenThrough(handler.start(spanned, headers));
+            CallWithSpan traced = new CallWithSpan(call, span, tracer);
+            return traced.listenThrough(handler.start(traced, headers));
         };
     }
 
-    private static Context callersContext(Http2Headers headers) {
+    private static Context extractContext(Http2Headers headers) {
         return W3CTraceContextPropagator.getInstance().extract(Context.root(), headers, HeaderGetter.INSTANCE);
     }
 
-    /** Sends what waits, if the collector takes it at once. */
+    /** Flushes the queued spans, waiting at most a few seconds. */
     @Override
     public void close() {
-        var _ = provider.shutdown().join(GOODBYE_SECONDS, TimeUnit.SECONDS);
+        var _ = provider.shutdown().join(SHUTDOWN_TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
-    /** Reads the caller's context from a call's metadata. Stateless. */
+    /** Reads the trace context from request headers. */
     private enum HeaderGetter implements TextMapGetter<Http2Headers> {
         INSTANCE;
 
@@ -117,18 +117,16 @@ public final class Tracing implements AutoCloseable {
         }
     }
 
-    /**
-     * A call that is traced: passes everything on, and ends its span with the call. Owned by the call's loop; steps may
-     * be told of on other threads.
-     */
-    private static final class SpannedCall extends ForwardingCall implements TracedCall {
+    /** Ends a span when its call ends. Confined to the call's event loop, except for {@link #step}. */
+    private static final class CallWithSpan extends ForwardingCall implements TracedCall {
         private final Span span;
         private final Tracer tracer;
 
-        /** What to add to times of {@link System#nanoTime} for those of spans. */
-        private final long epochNanos = TimeUnit.MILLISECONDS.toNanos(System.currentTimeMillis()) - System.nanoTime();
+        /** The offset from {@link System#nanoTime} to Unix time. */
+        private final long epochOffsetNanos =
+                TimeUnit.MILLISECONDS.toNanos(System.currentTimeMillis()) - System.nanoTime();
 
-        SpannedCall(RawCall call, Span span, Tracer tracer) {
+        CallWithSpan(RawCall call, Span span, Tracer tracer) {
             super(call);
             this.span = span;
             this.tracer = tracer;
@@ -138,7 +136,7 @@ public final class Tracing implements AutoCloseable {
             }
         }
 
-        /** Does nothing after the first time. */
+        /** Idempotent. */
         @Override
         protected void ended(Status status) {
             if (span.isRecording()) {
@@ -156,9 +154,9 @@ public final class Tracing implements AutoCloseable {
         public void step(String name, long startNanos, long endNanos) {
             tracer.spanBuilder(name)
                     .setParent(Context.root().with(span))
-                    .setStartTimestamp(epochNanos + startNanos, TimeUnit.NANOSECONDS)
+                    .setStartTimestamp(epochOffsetNanos + startNanos, TimeUnit.NANOSECONDS)
                     .startSpan()
-                    .end(epochNanos + endNanos, TimeUnit.NANOSECONDS);
+                    .end(epochOffsetNanos + endNanos, TimeUnit.NANOSECONDS);
         }
     }
 }

@@ -25,7 +25,7 @@ class ConfigurationPageTest {
             Files.writeString(PAGE, page());
         }
         assertThat(Files.readString(PAGE))
-                .as("stale page: run ./mvnw -pl server -am test -Dnightjar.write.docs=true")
+                .as("the page is out of date: run ./mvnw -pl server -am test -Dnightjar.write.docs=true")
                 .isEqualTo(page());
     }
 

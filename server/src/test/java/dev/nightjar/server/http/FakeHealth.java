@@ -10,7 +10,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** A server that is as ill as a test wants, and as slow. Used by one thread. */
+/** A health source whose state and read latency the test controls. Not thread-safe. */
 final class FakeHealth implements HealthSource {
     final Set<String> alarms = new TreeSet<>();
     boolean leader = true;
@@ -50,12 +50,12 @@ final class FakeHealth implements HealthSource {
     }
 
     @Override
-    public boolean leaderKnown() {
+    public boolean hasLeader() {
         return leader;
     }
 
     @Override
-    public boolean learner() {
+    public boolean isLearner() {
         return learner;
     }
 

@@ -30,10 +30,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Members that speak TLS with one another as their flags say. */
+/** Tests the peer TLS flags on real connections. */
 @Timeout(120)
 class PeerTlsTest {
-    private static final Duration LONG = Duration.ofMinutes(1);
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
     @TempDir
     Path directory;
@@ -50,7 +50,7 @@ class PeerTlsTest {
         return Certificates.write(directory.resolve(name), text).toString();
     }
 
-    private Map<String, String> showing(X509Bundle certificate, X509Bundle trusted) throws Exception {
+    private Map<String, String> tlsFlags(X509Bundle certificate, X509Bundle trusted) throws Exception {
         String name = "member" + members;
         return new HashMap<>(Map.of(
                 "peer-cert-file", file(name + ".crt", certificate.getCertificatePathPEM()),
@@ -76,17 +76,17 @@ class PeerTlsTest {
         return peer;
     }
 
-    private static void assertAnswers(Peer from, long to) throws Exception {
+    private static void assertReachable(Peer from, long to) throws Exception {
         ByteBuffer request = ByteBuffer.allocate(100_000);
         assertThat(from.network()
-                        .send(new MemberId(to), PeerLane.LOG, request, LONG)
+                        .send(new MemberId(to), PeerLane.LOG, request, TIMEOUT)
                         .get(60, TimeUnit.SECONDS))
                 .isEqualTo(request);
     }
 
     private static void assertUnreachable(Peer from, long to, String reason) {
         assertThatThrownBy(() -> from.network()
-                        .send(new MemberId(to), PeerLane.LOG, ByteBuffer.allocate(1), LONG)
+                        .send(new MemberId(to), PeerLane.LOG, ByteBuffer.allocate(1), TIMEOUT)
                         .get(60, TimeUnit.SECONDS))
                 .cause()
                 .hasMessageContaining(reason)
@@ -96,65 +96,65 @@ class PeerTlsTest {
     }
 
     @Test
-    void members_show_each_other_certificates_of_one_authority() throws Exception {
+    void peers_with_certificates_from_the_same_ca_can_connect() throws Exception {
         X509Bundle authority = Certificates.authority("ca");
-        Peer one = start(showing(Certificates.server(authority), authority));
-        Peer two = start(showing(Certificates.server(authority), authority));
-        assertAnswers(one, 2);
-        assertAnswers(two, 1);
+        Peer one = start(tlsFlags(Certificates.server(authority), authority));
+        Peer two = start(tlsFlags(Certificates.server(authority), authority));
+        assertReachable(one, 2);
+        assertReachable(two, 1);
         X509Bundle other = Certificates.authority("other");
-        Peer stranger = start(showing(Certificates.server(other), authority));
-        assertUnreachable(stranger, 1, "");
+        Peer untrusted = start(tlsFlags(Certificates.server(other), authority));
+        assertUnreachable(untrusted, 1, "");
         assertUnreachable(one, 3, "tls: failed to verify certificate");
     }
 
     @Test
-    void a_member_may_show_another_certificate_than_its_port() throws Exception {
+    void client_certificate_can_differ_from_the_listener_certificate() throws Exception {
         X509Bundle authority = Certificates.authority("ca");
-        Peer one = start(showing(Certificates.server(authority), authority));
-        Map<String, String> flags = showing(Certificates.server(Certificates.authority("other")), authority);
+        Peer one = start(tlsFlags(Certificates.server(authority), authority));
+        Map<String, String> flags = tlsFlags(Certificates.server(Certificates.authority("other")), authority);
         X509Bundle client = Certificates.of(authority, "localhost");
         flags.put("peer-client-cert-file", file("client.crt", client.getCertificatePathPEM()));
         flags.put("peer-client-key-file", file("client.key", client.getPrivateKeyPEM()));
-        assertAnswers(start(flags), 1);
+        assertReachable(start(flags), 1);
         assertUnreachable(one, 2, "tls: failed to verify certificate");
     }
 
     @Test
-    void only_allowed_names_are_spoken_with() throws Exception {
+    void allowed_common_names_are_enforced_in_both_directions() throws Exception {
         X509Bundle authority = Certificates.authority("ca");
-        Map<String, String> strict = showing(Certificates.server(authority), authority);
+        Map<String, String> strict = tlsFlags(Certificates.server(authority), authority);
         strict.put("peer-cert-allowed-cn", "somebody");
         Peer one = start(strict);
-        Peer two = start(showing(Certificates.server(authority), authority));
+        Peer two = start(tlsFlags(Certificates.server(authority), authority));
         assertUnreachable(one, 2, "client certificate authentication failed");
         assertUnreachable(two, 1, "");
     }
 
     @Test
-    void a_certificate_has_to_be_for_the_address_that_its_member_comes_from() throws Exception {
+    void certificate_must_match_the_remote_address() throws Exception {
         X509Bundle authority = Certificates.authority("ca");
-        Peer one = start(showing(Certificates.server(authority), authority));
-        Map<String, String> elsewhere = showing(Certificates.of(authority, "10.0.0.5"), authority);
-        Peer two = start(elsewhere);
+        Peer one = start(tlsFlags(Certificates.server(authority), authority));
+        Map<String, String> wrongAddress = tlsFlags(Certificates.of(authority, "10.0.0.5"), authority);
+        Peer two = start(wrongAddress);
         assertUnreachable(two, 1, "remote error: tls: bad certificate");
-        assertUnreachable(one, 2, ""); // as it is not for the host that was called, either
+        assertUnreachable(one, 2, ""); // the certificate does not match the dialed host either
 
-        Map<String, String> lenient = showing(Certificates.server(authority), authority);
+        Map<String, String> lenient = tlsFlags(Certificates.server(authority), authority);
         lenient.put("peer-skip-client-san-verification", "true");
         var _ = start(lenient);
-        assertAnswers(two, 3);
+        assertReachable(two, 3);
     }
 
     @Test
-    void members_found_by_a_domain_may_have_certificates_for_that() throws Exception {
+    void certificate_is_verified_against_the_configured_server_name() throws Exception {
         X509Bundle authority = Certificates.authority("ca");
-        Map<String, String> domain = showing(Certificates.of(authority, "cluster.invalid"), authority);
+        Map<String, String> domain = tlsFlags(Certificates.of(authority, "cluster.invalid"), authority);
         domain.put("peer-skip-client-san-verification", "true");
         Peer one = start(domain);
-        assertUnreachable(start(showing(Certificates.server(authority), authority)), 1, "");
+        assertUnreachable(start(tlsFlags(Certificates.server(authority), authority)), 1, "");
 
-        ServerConfig.Links links = ServerConfig.of(showing(Certificates.server(authority), authority))
+        ServerConfig.Links links = ServerConfig.of(tlsFlags(Certificates.server(authority), authority))
                 .peer()
                 .links();
         Peer three = peers.start(
@@ -162,12 +162,12 @@ class PeerTlsTest {
                 new MemberId(3),
                 null,
                 TlsEndpoint.openForCalls(new ServerConfig.Links(links.tls(), "cluster.invalid", links.readTimeout())));
-        assertAnswers(three, 1);
+        assertReachable(three, 1);
         assertThat(one.network().isExpelled()).isFalse();
     }
 
     @Test
-    void without_an_authority_of_its_own_a_cluster_found_by_a_domain_is_known_by_that() throws Exception {
+    void srv_domain_is_the_server_name_unless_a_ca_is_configured() throws Exception {
         Map<String, String> flags = new HashMap<>(Map.of("discovery-srv", "example.org"));
         assertThat(ServerConfig.of(flags).peer().links().serverName()).isEqualTo("example.org");
         flags.put("peer-trusted-ca-file", "ca.pem");
@@ -175,57 +175,57 @@ class PeerTlsTest {
     }
 
     @Test
-    void a_member_whose_certificate_is_revoked_gets_no_new_connection_until_it_has_another() throws Exception {
+    void revoked_certificate_blocks_new_connections_until_it_is_replaced() throws Exception {
         X509Bundle authority = Certificates.authority("ca");
         X509Bundle old = Certificates.server(authority);
         Path revoked = Certificates.write(directory.resolve("crl"), Certificates.revoking(authority.getCertificate()));
-        Map<String, String> careful = showing(Certificates.server(authority), authority);
-        careful.put("peer-crl-file", revoked.toString());
-        var _ = start(careful);
-        Map<String, String> flags = showing(old, authority);
+        Map<String, String> withCrl = tlsFlags(Certificates.server(authority), authority);
+        withCrl.put("peer-crl-file", revoked.toString());
+        var _ = start(withCrl);
+        Map<String, String> flags = tlsFlags(old, authority);
         Peer two = start(flags);
-        assertAnswers(two, 1);
+        assertReachable(two, 1);
         Certificates.write(revoked, Certificates.revoking(old.getCertificate()));
         assertThatThrownBy(() -> two.network()
-                        .send(new MemberId(1), PeerLane.WRITES, ByteBuffer.allocate(1), LONG)
+                        .send(new MemberId(1), PeerLane.WRITES, ByteBuffer.allocate(1), TIMEOUT)
                         .get(60, TimeUnit.SECONDS))
                 .hasMessageContaining("bad certificate");
-        assertAnswers(two, 1); // on the connection that there is
+        assertReachable(two, 1); // the existing connection stays open
         X509Bundle next = Certificates.server(authority);
         Certificates.write(Path.of(flags.get("peer-key-file")), next.getPrivateKeyPEM());
         Certificates.write(Path.of(flags.get("peer-cert-file")), next.getCertificatePathPEM());
-        while (!isRefusedByHandler(two)) {
+        while (!isRejectedByHandler(two)) {
             Thread.onSpinWait();
         }
     }
 
-    /** Nobody answers on that lane, which only a member that was let in is told. */
-    private static boolean isRefusedByHandler(Peer from) throws Exception {
+    /** The channel has no handler, an error that a peer receives only after a successful handshake. */
+    private static boolean isRejectedByHandler(Peer from) throws Exception {
         try {
             var _ = from.network()
-                    .send(new MemberId(1), PeerLane.WRITES, ByteBuffer.allocate(1), LONG)
+                    .send(new MemberId(1), PeerLane.WRITES, ByteBuffer.allocate(1), TIMEOUT)
                     .get(60, TimeUnit.SECONDS);
             return false;
         } catch (ExecutionException e) {
-            return e.getCause() instanceof PeerException refusal && refusal.reason() == PeerException.Reason.REFUSED;
+            return e.getCause() instanceof PeerException failure && failure.reason() == PeerException.Reason.REFUSED;
         }
     }
 
     @Test
-    void keys_that_the_native_library_does_not_take_serve_members_too() throws Exception {
+    void key_types_unsupported_by_the_native_library_work() throws Exception {
         X509Bundle authority = Certificates.authority("ca", CertificateBuilder.Algorithm.ed25519);
-        Peer one = start(showing(Certificates.server(authority), authority));
-        Peer two = start(showing(Certificates.server(authority), authority));
-        assertAnswers(one, 2);
-        assertAnswers(two, 1);
-        assertUnreachable(start(showing(Certificates.of(authority, "10.0.0.5"), authority)), 1, "");
+        Peer one = start(tlsFlags(Certificates.server(authority), authority));
+        Peer two = start(tlsFlags(Certificates.server(authority), authority));
+        assertReachable(one, 2);
+        assertReachable(two, 1);
+        assertUnreachable(start(tlsFlags(Certificates.of(authority, "10.0.0.5"), authority)), 1, "");
     }
 
     @Test
-    void members_that_made_their_certificates_themselves_take_any() throws Exception {
+    void peers_with_auto_tls_accept_self_signed_certificates() throws Exception {
         Peer one = start(Map.of("peer-auto-tls", "true"));
         Peer two = start(Map.of("peer-auto-tls", "true"));
-        assertAnswers(one, 2);
-        assertAnswers(two, 1);
+        assertReachable(one, 2);
+        assertReachable(two, 1);
     }
 }

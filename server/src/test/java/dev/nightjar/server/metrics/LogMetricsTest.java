@@ -16,7 +16,7 @@ final class LogMetricsTest {
     final LogLines lines = LogLines.of(LogMetrics.class);
 
     @Test
-    void a_disk_that_takes_long_is_told_of() {
+    void slow_fsync_is_logged() {
         LogMetrics metrics = new LogMetrics(new Metrics());
 
         metrics.synced(TimeUnit.SECONDS.toNanos(1));

@@ -19,17 +19,17 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
-/** Keeps the page and the metrics equal. With {@code -Dnightjar.write.docs=true} it writes the page instead. */
+/** Generates {@code metrics.md} and checks that it is current. {@code -Dnightjar.write.docs=true} updates the file. */
 class MetricsPageTest {
     private static final Path PAGE = Path.of("..", "docs", "reference", "metrics.md");
 
     @Test
-    void the_reference_page_is_made_from_the_metrics() throws IOException {
+    void reference_page_is_up_to_date() throws IOException {
         if (Boolean.getBoolean("nightjar.write.docs")) {
             Files.writeString(PAGE, page());
         }
         assertThat(Files.readString(PAGE))
-                .as("stale page: run ./mvnw -pl server -am test -Dnightjar.write.docs=true")
+                .as("the page is out of date: run ./mvnw -pl server -am test -Dnightjar.write.docs=true")
                 .isEqualTo(page());
     }
 

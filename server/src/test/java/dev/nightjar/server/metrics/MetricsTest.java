@@ -23,7 +23,7 @@ class MetricsTest {
     private final Metrics metrics = new Metrics();
 
     @Test
-    void names_and_types_are_etcds_even_where_they_break_the_rules() {
+    void names_and_types_match_etcd_even_against_prometheus_conventions() {
         metrics.watchers.bind(() -> 3);
         metrics.proposalsCommitted.bind(() -> 7);
         metrics.healthSuccess.inc();
@@ -37,7 +37,7 @@ class MetricsTest {
     }
 
     @Test
-    void families_of_parts_that_only_etcd_has_are_there_without_a_figure() {
+    void placeholder_families_are_exported() {
         String perEvent = "etcd_debugging_server_watch_send_loop_watch_stream_duration_per_event_seconds";
 
         assertThat(text())
@@ -51,7 +51,7 @@ class MetricsTest {
     }
 
     @Test
-    void versions_are_told_from_the_start() {
+    void versions_and_server_id_are_exported_as_labels() {
         metrics.serverId.labelValues("8e9e05c52164694d").set(1);
         metrics.clusterVersion.bind(() -> Set.of(List.of("3.6")));
         assertThat(text()).contains("etcd_cluster_version{cluster_version=\"3.6\"} 1");
@@ -66,7 +66,7 @@ class MetricsTest {
     }
 
     @Test
-    void what_other_layers_count_is_read_at_each_scrape() {
+    void callback_is_read_on_each_scrape() {
         AtomicLong puts = new AtomicLong(2);
         metrics.puts.bind(puts::get);
 
@@ -76,12 +76,12 @@ class MetricsTest {
     }
 
     @Test
-    void without_compaction_the_compacted_revision_is_minus_one() {
+    void compact_revision_defaults_to_minus_one() {
         assertThat(text()).contains("etcd_debugging_mvcc_compact_revision -1");
     }
 
     @Test
-    void histograms_count_into_etcds_buckets() {
+    void histograms_use_etcd_buckets() {
         metrics.walFsyncDuration.observe(Metrics.seconds(1_500_000));
         metrics.walFsyncDuration.observe(60);
         metrics.requestDuration.labelValues("true", "Put").observe(0.01);
@@ -100,7 +100,7 @@ class MetricsTest {
     }
 
     @Test
-    void a_served_method_has_all_its_series_at_zero_from_the_start() {
+    void grpc_series_are_initialized_to_zero() {
         new GrpcMetrics(metrics, List.of(method(WATCH, MethodDescriptor.MethodType.BIDI_STREAMING)), false);
         String labels = "grpc_method=\"Watch\",grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"} 0";
 
@@ -136,7 +136,7 @@ class MetricsTest {
     }
 
     @Test
-    void a_method_that_is_not_served_does_no_harm() {
+    void unknown_method_creates_no_series() {
         GrpcMetrics grpc = new GrpcMetrics(metrics, List.of(), true);
 
         grpc.callStarted("a/b");
@@ -154,12 +154,12 @@ class MetricsTest {
         "DATA_LOSS, DataLoss",
         "UNAUTHENTICATED, Unauthenticated",
     })
-    void status_codes_have_gos_names(Status.Code code, String name) {
+    void status_codes_use_grpc_go_names(Status.Code code, String name) {
         assertThat(GrpcMetrics.codeName(code)).isEqualTo(name);
     }
 
     @Test
-    void client_versions_are_counted_apart_up_to_a_limit() {
+    void client_version_cardinality_is_limited() {
         metrics.recordClientRequest(false, "3.5");
         metrics.recordClientRequest(true, null);
         for (int i = 0; i < 2 * Metrics.MAX_CLIENT_VERSIONS; i++) {
@@ -183,7 +183,7 @@ class MetricsTest {
     }
 
     @Test
-    void labels_are_quoted() {
+    void label_values_are_escaped() {
         metrics.recordHealthCheck("livez", "a\"b\\c\nd", false);
 
         assertThat(text())
@@ -192,7 +192,7 @@ class MetricsTest {
     }
 
     @Test
-    void two_servers_in_one_process_do_not_mix() {
+    void instances_are_independent() {
         Metrics other = new Metrics();
         metrics.proposalsFailed.inc();
 
@@ -201,7 +201,7 @@ class MetricsTest {
     }
 
     @Test
-    void the_process_is_measured() {
+    void process_and_jvm_metrics_have_plausible_values() {
         assertThat(value("process_resident_memory_bytes")).isGreaterThan(1_000_000);
         assertThat(value("process_open_fds")).isBetween(3.0, 100_000.0);
         assertThat(value("process_cpu_seconds_total")).isPositive();
@@ -227,13 +227,13 @@ class MetricsTest {
         return MethodDescriptor.<byte[], byte[]>newBuilder()
                 .setFullMethodName(name)
                 .setType(type)
-                .setRequestMarshaller(new Unused())
-                .setResponseMarshaller(new Unused())
+                .setRequestMarshaller(new UnusedMarshaller())
+                .setResponseMarshaller(new UnusedMarshaller())
                 .build();
     }
 
-    /** The descriptors are only looked at, so nothing is ever encoded. */
-    private static final class Unused implements MethodDescriptor.Marshaller<byte[]> {
+    /** A marshaller for descriptors that are never used for a call. */
+    private static final class UnusedMarshaller implements MethodDescriptor.Marshaller<byte[]> {
         @Override
         public InputStream stream(byte[] value) {
             throw new AssertionError();

@@ -14,7 +14,6 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** What the engine tells of its watchers, as metrics and in the log. */
 class WatchMetricsTest {
     @RegisterExtension
     final LogLines lines = LogLines.of(WatchMetrics.class);
@@ -54,7 +53,7 @@ class WatchMetricsTest {
     }
 
     @Test
-    void clients_that_do_not_read_are_warned_of_once_a_minute() {
+    void stalled_streams_are_logged_once_a_minute() {
         watches.streamsStalled(1, stalled(-100));
         watches.streamsStalled(2, stalled(-90));
         watches.streamsStalled(0, stalled(-41));

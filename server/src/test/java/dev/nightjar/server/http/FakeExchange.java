@@ -22,8 +22,8 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
-/** A request without a connection; keeps what is answered, and that only one answer comes. Used by one thread. */
-final class Answer implements HttpExchange {
+/** An in-memory exchange that records the response and fails on a second one. Not thread-safe. */
+final class FakeExchange implements HttpExchange {
     private final String method;
     private final URI target;
     private final Map<String, String> requestHeaders = new HashMap<>();
@@ -33,21 +33,21 @@ final class Answer implements HttpExchange {
     private final Map<String, String> headers = new HashMap<>();
     private @Nullable SSLSession session;
 
-    private final Consumer<byte[]> then;
+    private final Consumer<byte[]> onResponse;
 
-    Answer(String method, String target) {
+    FakeExchange(String method, String target) {
         this(method, target, body -> {});
     }
 
-    /** @param then is given the answer's body when it comes, on whichever thread that is */
-    Answer(String method, String target, Consumer<byte[]> then) {
-        this.then = then;
+    /** @param onResponse receives the response body, on the responding thread */
+    FakeExchange(String method, String target, Consumer<byte[]> onResponse) {
+        this.onResponse = onResponse;
         this.method = method;
         this.target = URI.create(target);
     }
 
-    /** From now on the request came over TLS. */
-    void encrypt() throws NoSuchAlgorithmException {
+    /** Marks the request as received over TLS. */
+    void useTls() throws NoSuchAlgorithmException {
         session = SSLContext.getDefault().createSSLEngine().getSession();
     }
 
@@ -96,7 +96,7 @@ final class Answer implements HttpExchange {
 
     @Override
     public void open(Function<HttpCall, HttpCall.Listener> handler) {
-        throw new UnsupportedOperationException("pages answer at once");
+        throw new UnsupportedOperationException("streaming is not supported");
     }
 
     @Override
@@ -111,19 +111,19 @@ final class Answer implements HttpExchange {
 
     @Override
     public void respond(int status, String contentType, byte[] body, Map<String, String> headers) {
-        assertThat(sent()).as("answered twice").isFalse();
+        assertThat(hasResponded()).as("responded twice").isFalse();
         this.status = status;
         this.contentType = contentType;
         this.body = body;
         this.headers.putAll(headers);
-        then.accept(body);
+        onResponse.accept(body);
     }
 
     byte[] body() {
         return body;
     }
 
-    boolean sent() {
+    boolean hasResponded() {
         return status != 0;
     }
 

@@ -36,9 +36,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A whole server whose URLs ask for TLS. */
+/** Runs a server with TLS listeners. */
 @Timeout(300)
-final class SecurePortsTest {
+final class TlsListenersTest {
     @TempDir
     Path directory;
 
@@ -52,7 +52,7 @@ final class SecurePortsTest {
         flags.put("listen-client-urls", "https://127.0.0.1:0");
     }
 
-    private void give(String flagPrefix, X509Bundle certificate) throws Exception {
+    private void configureCertificate(String flagPrefix, X509Bundle certificate) throws Exception {
         flags.put(
                 flagPrefix + "cert-file",
                 Certificates.write(directory.resolve(flagPrefix + "cert"), certificate.getCertificatePathPEM())
@@ -87,8 +87,8 @@ final class SecurePortsTest {
     @Test
     void one_port_serves_clients_with_and_without_tls() throws Exception {
         X509Bundle authority = Certificates.authority("ca");
-        give("", Certificates.server(authority));
-        give("peer-", Certificates.server(authority));
+        configureCertificate("", Certificates.server(authority));
+        configureCertificate("peer-", Certificates.server(authority));
         flags.put("listen-client-urls", "http://127.0.0.1:0,https://127.0.0.1:0");
         flags.put("listen-peer-urls", "https://127.0.0.1:0");
         SSLContext context = Certificates.context(authority.getCertificate(), null);
@@ -113,31 +113,31 @@ final class SecurePortsTest {
     }
 
     @Test
-    void a_server_without_certificate_makes_one_and_keeps_it() throws Exception {
+    void auto_tls_generates_a_certificate_and_reuses_it() throws Exception {
         flags.put("auto-tls", "true");
         flags.put("peer-auto-tls", "true");
         flags.put("listen-peer-urls", "https://127.0.0.1:0");
-        Path made = directory.resolve("data", "fixtures", "client", "cert.pem");
+        Path generated = directory.resolve("data", "fixtures", "client", "cert.pem");
         String first = "";
         for (int start = 0; start < 2; start++) {
             try (NightjarServer server = NightjarServer.start(ServerConfig.of(flags))) {
                 put(NettyChannelBuilder.forAddress(server.clientAddresses().getFirst())
                         .sslContext(GrpcSslContexts.forClient()
-                                .trustManager(made.toFile())
+                                .trustManager(generated.toFile())
                                 .build()));
             }
             if (start == 0) {
-                first = Files.readString(made);
+                first = Files.readString(generated);
             }
         }
-        assertThat(Files.readString(made)).isEqualTo(first);
+        assertThat(Files.readString(generated)).isEqualTo(first);
         assertThat(directory.resolve("data", "fixtures", "peer", "key.pem")).exists();
     }
 
     @Test
-    void a_socket_file_may_speak_tls() throws Exception {
+    void unix_socket_supports_tls() throws Exception {
         X509Bundle authority = Certificates.authority("ca");
-        give("", Certificates.server(authority));
+        configureCertificate("", Certificates.server(authority));
         Path file = directory.resolve("socket");
         flags.put("listen-client-urls", "unixs://" + file);
         EventLoopGroup loops = new MultiThreadIoEventLoopGroup(1, EpollIoHandler.newFactory());

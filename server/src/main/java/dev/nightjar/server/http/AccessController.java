@@ -12,30 +12,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Which web pages may use the port, whatever they ask for: stands before all that answers there. Called on event loops;
- * immutable.
+ * Enforces {@code --cors} and {@code --host-whitelist} in front of all HTTP handlers of the client listeners. Called on
+ * event loops.
  *
- * <p>A browser lets a page read answers of another origin only if they say so. A page may still get round that by
- * giving its own host's name the server's address, once it is loaded; then the request names a host that is not ours.
+ * <p>CORS alone is not enough: with DNS rebinding, a web page can point its own host name at this server. Such requests
+ * carry a {@code Host} header that is not on the whitelist.
  */
-public final class AccessRules implements HttpHandler {
-    /** Stands for all hosts, and for all origins. */
+public final class AccessController implements HttpHandler {
     private static final String ANY = "*";
 
-    /** What is below is for operators, and not for any web page. */
-    private static final String DEBUG = "/debug/";
+    /** Debug endpoints never get CORS headers, so that web pages cannot read them. */
+    private static final String DEBUG_PREFIX = "/debug/";
 
-    private static final Logger LOG = LoggerFactory.getLogger(AccessRules.class);
+    private static final Logger LOG = LoggerFactory.getLogger(AccessController.class);
 
     private final List<String> origins;
     private final List<String> hosts;
     private final HttpHandler next;
 
     /**
-     * @param origins whose pages may read answers
-     * @param hosts names by which the server may be called without TLS
+     * @param origins the allowed CORS origins
+     * @param hosts the allowed {@code Host} values for requests without TLS
      */
-    public AccessRules(List<String> origins, List<String> hosts, HttpHandler next) {
+    public AccessController(List<String> origins, List<String> hosts, HttpHandler next) {
         this.origins = origins;
         this.hosts = hosts;
         this.next = next;
@@ -49,13 +48,13 @@ public final class AccessRules implements HttpHandler {
             misdirected(host).send(exchange);
             return;
         }
-        String asking = exchange.header("origin");
-        String origin = allowed(asking);
-        if (asking != null && origin == null && exchange.wantsWebSocket()) {
-            forbiddenOrigin(asking).send(exchange); // a browser lets any page read what comes through a socket
+        String requestOrigin = exchange.header("origin");
+        String origin = allowedOrigin(requestOrigin);
+        if (requestOrigin != null && origin == null && exchange.wantsWebSocket()) {
+            forbiddenOrigin(requestOrigin).send(exchange); // browsers do not apply CORS to WebSockets
             return;
         }
-        if (origin != null && !exchange.path().startsWith(DEBUG)) {
+        if (origin != null && !exchange.path().startsWith(DEBUG_PREFIX)) {
             exchange.answerHeader("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE");
             exchange.answerHeader("Access-Control-Allow-Origin", origin);
             exchange.answerHeader("Access-Control-Allow-Headers", "accept, content-type, authorization");
@@ -67,15 +66,17 @@ public final class AccessRules implements HttpHandler {
         }
     }
 
-    private @Nullable String allowed(@Nullable String origin) {
+    private @Nullable String allowedOrigin(@Nullable String origin) {
         if (origins.contains(ANY)) {
             return ANY;
         }
-        return origin != null && (origins.contains(origin) || origins.contains(withPort(origin))) ? origin : null;
+        return origin != null && (origins.contains(origin) || origins.contains(withDefaultPort(origin)))
+                ? origin
+                : null;
     }
 
-    /** Browsers leave out the usual port; the setting always has one. */
-    private static String withPort(String origin) {
+    /** Browsers omit the default port, while configured origins always have a port. */
+    private static String withDefaultPort(String origin) {
         return origin + (origin.startsWith("https:") ? ":443" : ":80");
     }
 
@@ -91,7 +92,7 @@ public final class AccessRules implements HttpHandler {
                         + "This check prevents DNS rebinding attacks (CVE-2018-5702).");
     }
 
-    /** Without the port, and an IPv6 address with a port without its brackets. */
+    /** Strips the port from a {@code Host} header. As in etcd, IPv6 brackets are removed only if there is a port. */
     static String hostName(@Nullable String header) {
         if (header == null) {
             return "";

@@ -33,9 +33,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.LoggerFactory;
 
-/** Settings that matter once, when a server starts. */
+/** Tests the settings that apply only during startup. */
 @Timeout(300)
-final class StartSettingsTest {
+final class ServerStartupTest {
     @TempDir
     Path directory;
 
@@ -80,7 +80,7 @@ final class StartSettingsTest {
     }
 
     @Test
-    void a_member_is_defragmented_at_the_start_if_that_frees_enough() throws Exception {
+    void startup_defragments_only_above_the_threshold() throws Exception {
         try (NightjarServer server = start(Map.of())) {
             ManagedChannel channel = NettyChannelBuilder.forAddress(
                             server.clientAddresses().getFirst())
@@ -112,7 +112,7 @@ final class StartSettingsTest {
     }
 
     @Test
-    void servers_share_a_port_if_both_say_so() throws Exception {
+    void servers_share_a_port_if_both_set_reuse_port() throws Exception {
         try (NightjarServer first = start(Map.of("socket-reuse-port", "true"))) {
             String url = "http://127.0.0.1:"
                     + ((InetSocketAddress) first.clientAddresses().getFirst()).getPort();
@@ -130,7 +130,7 @@ final class StartSettingsTest {
     }
 
     @Test
-    void a_new_member_that_cannot_find_its_cluster_leaves_nothing_behind() throws Exception {
+    void failed_join_creates_no_data_directory() throws Exception {
         assertThatThrownBy(() -> start(Map.of("initial-cluster-state", "existing")))
                 .isInstanceOf(StartFailure.class)
                 .hasMessageStartingWith("cannot fetch cluster info from peer urls: could not retrieve cluster"
@@ -138,11 +138,11 @@ final class StartSettingsTest {
         assertThat(Files.exists(directory.resolve("data"))).isFalse();
 
         start(Map.of()).close();
-        start(Map.of("discovery-srv", "example.com")).close(); // one that has data knows its cluster
+        start(Map.of("discovery-srv", "example.com")).close(); // ignored once there is data
     }
 
     @Test
-    void a_member_list_has_to_fit_the_first_start_and_means_nothing_afterwards() throws Exception {
+    void initial_cluster_is_validated_only_on_the_first_start() throws Exception {
         Map<String, String> wrong = Map.of("initial-cluster", "other=http://h:1");
         assertThatThrownBy(() -> start(wrong))
                 .isInstanceOf(StartFailure.class)

@@ -21,38 +21,39 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the network between members finds them: where the registry says, and until that holds any, where they were when
- * this member learned of its cluster; then where they say themselves, as the registry may be old here, or wrong. Any
- * thread.
+ * The peer URLs of all members. Thread-safe.
+ *
+ * <p>URLs come from the replicated member registry, or from the bootstrap list while the registry is empty. The URLs
+ * that a peer advertises when it connects are tried last, because the local registry may be stale or wrong.
  */
-public final class MemberAddresses implements AddressBook {
-    /** Several times the largest cluster: whoever reaches the port of members can say that it is one. */
-    private static final int MOST_HEARD = 100;
+public final class PeerAddressBook implements AddressBook {
+    /** Bounds memory, since any connection to the peer port can claim a member ID. Far above any real cluster size. */
+    private static final int MAX_ADVERTISED_MEMBERS = 100;
 
-    private final List<Member> learned;
+    private final List<Member> bootstrapMembers;
     private final List<ServerUrl> own;
     private final Map<MemberId, List<ServerUrl>> heard = new ConcurrentHashMap<>();
     private volatile @Nullable MemberRegistry registry;
     private volatile @Nullable Handshake handshake;
-    private volatile Predicate<MemberId> takesPart = _ -> true;
+    private volatile Predicate<MemberId> isStillNeeded = _ -> true;
 
     /**
-     * @param learned before the first start; empty for a member that has data
-     * @param own where this member is reached
+     * @param bootstrapMembers the bootstrap list; empty for a member that already has data
+     * @param own the peer URLs that this member advertises
      */
-    public MemberAddresses(List<Member> learned, List<ServerUrl> own) {
+    public PeerAddressBook(List<Member> bootstrapMembers, List<ServerUrl> own) {
         this.own = List.copyOf(own);
-        this.learned = List.copyOf(learned);
+        this.bootstrapMembers = List.copyOf(bootstrapMembers);
     }
 
     /**
-     * The registry is there.
+     * Switches to the replicated registry.
      *
-     * @param needed whether a member that was removed still takes part, as it does for a moment: it may even lead, and
-     *     then its removal needs the others' answers
+     * @param stillNeeded whether a removed member must remain reachable for now; a removed leader, for example, still
+     *     needs responses to commit its own removal
      */
-    public void follow(MemberRegistry replicated, Predicate<MemberId> needed) {
-        takesPart = needed;
+    public void useRegistry(MemberRegistry replicated, Predicate<MemberId> stillNeeded) {
+        isStillNeeded = stillNeeded;
         registry = replicated;
     }
 
@@ -61,7 +62,7 @@ public final class MemberAddresses implements AddressBook {
         MemberRegistry replicated = registry;
         List<Member> known = replicated == null ? List.of() : replicated.all();
         Map<MemberId, List<ServerUrl>> addresses = new HashMap<>();
-        for (Member member : known.isEmpty() ? learned : known) {
+        for (Member member : known.isEmpty() ? bootstrapMembers : known) {
             addresses.put(new MemberId(member.getID()), urls(member));
         }
         if (replicated != null) {
@@ -80,7 +81,7 @@ public final class MemberAddresses implements AddressBook {
             return List.of();
         }
         return Stream.of(members(), heard)
-                .flatMap(book -> book.getOrDefault(member, List.of()).stream())
+                .flatMap(source -> source.getOrDefault(member, List.of()).stream())
                 .distinct()
                 .toList();
     }
@@ -94,7 +95,7 @@ public final class MemberAddresses implements AddressBook {
     public void heard(MemberId member, List<ServerUrl> urls) {
         if (urls.isEmpty()) {
             heard.remove(member);
-        } else if (heard.size() < MOST_HEARD || heard.containsKey(member)) {
+        } else if (heard.size() < MAX_ADVERTISED_MEMBERS || heard.containsKey(member)) {
             heard.put(member, List.copyOf(urls));
         }
     }
@@ -110,7 +111,7 @@ public final class MemberAddresses implements AddressBook {
         return urls;
     }
 
-    /** The API takes any text for an update of a member, as etcd's does: null where nobody can be reached. */
+    /** Returns null for an invalid URL. As in etcd, {@code MemberUpdate} does not validate URLs. */
     private static @Nullable ServerUrl parse(String text) {
         try {
             return ServerUrl.parse(text);
@@ -122,12 +123,12 @@ public final class MemberAddresses implements AddressBook {
     @Override
     public boolean isRemoved(MemberId member) {
         MemberRegistry replicated = registry;
-        return replicated != null && replicated.removed().containsKey(member.value()) && !takesPart.test(member);
+        return replicated != null && replicated.removed().containsKey(member.value()) && !isStillNeeded.test(member);
     }
 
-    /** Allows peer connections from now on. */
-    public void connectWith(Handshake check) {
-        handshake = check;
+    /** Enables peer connections, which are rejected until a handshake is set. */
+    public void enableConnections(Handshake newHandshake) {
+        handshake = newHandshake;
     }
 
     @Override

@@ -15,11 +15,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class HashPageTest {
-    private final HashPage page = new HashPage(
+class HashKvHandlerTest {
+    private final HashKvHandler handler = new HashKvHandler(
             "cdf818194e3a8c32",
             () -> 9,
-            HashPageTest::hash,
+            HashKvHandlerTest::hash,
             exchange -> Response.text(200, "another page").send(exchange));
 
     private static CompletableFuture<KvHash> hash(long revision) {
@@ -33,11 +33,11 @@ class HashPageTest {
 
     @ParameterizedTest
     @CsvSource({"3, 3", "0, 9"})
-    void the_hash_up_to_a_revision_is_told(long asked, long revision) {
-        Response reply =
-                page.answer(asked == 0 ? "{}" : "{\"revision\":" + asked + "}").join();
-        assertThat(reply.status()).isEqualTo(200);
-        assertThat(new String(reply.body(), StandardCharsets.UTF_8))
+    void returns_the_hash_up_to_the_requested_revision(long requested, long revision) {
+        Response response = handler.process(requested == 0 ? "{}" : "{\"revision\":" + requested + "}")
+                .join();
+        assertThat(response.status()).isEqualTo(200);
+        assertThat(new String(response.body(), StandardCharsets.UTF_8))
                 .isEqualTo("{\"header\":{\"revision\":9},\"hash\":4294967295,\"compact_revision\":2,\"hash_revision\":"
                         + revision + "}");
     }
@@ -53,21 +53,21 @@ class HashPageTest {
                 "nonsense, error unmarshalling request",
                 "~~, error unmarshalling request"
             })
-    void what_cannot_be_told_is_refused_with_the_reason(String question, String reason) {
-        Response reply = page.answer(question).join();
-        assertThat(reply.status()).isEqualTo(400);
-        assertThat(new String(reply.body(), StandardCharsets.UTF_8)).isEqualTo(reason + "\n");
+    void invalid_request_is_rejected_with_the_reason(String body, String reason) {
+        Response response = handler.process(body).join();
+        assertThat(response.status()).isEqualTo(400);
+        assertThat(new String(response.body(), StandardCharsets.UTF_8)).isEqualTo(reason + "\n");
     }
 
     private int status(String method, String path, String clusterId) {
-        Answer answer = new Answer(method, path);
-        answer.requestHeader("x-etcd-cluster-id", clusterId);
-        page.handle(answer);
-        return answer.status();
+        FakeExchange exchange = new FakeExchange(method, path);
+        exchange.requestHeader("x-etcd-cluster-id", clusterId);
+        handler.handle(exchange);
+        return exchange.status();
     }
 
     @Test
-    void other_methods_clusters_and_paths_get_no_hash() {
+    void wrong_method_or_cluster_is_rejected_and_other_paths_are_delegated() {
         assertThat(status("POST", "/members/hashkv", "")).isEqualTo(405);
         assertThat(status("GET", "/members/hashkv", "1")).isEqualTo(412);
         assertThat(status("GET", "/members", "1")).isEqualTo(200);

@@ -23,20 +23,20 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 @Timeout(300)
-final class HttpPortsTest {
+final class HttpListenersTest {
     private static final String ANY = "http://127.0.0.1:0";
 
     @TempDir
     Path directory;
 
-    private ServerConfig config(String... more) throws Exception {
+    private ServerConfig config(String... overrides) throws Exception {
         Map<String, String> flags = new HashMap<>(Map.of(
                 "data-dir", directory.resolve("data").toString(),
                 "listen-peer-urls", ANY,
                 "listen-client-urls", ANY,
                 "advertise-client-urls", ANY));
-        for (int i = 0; i < more.length; i += 2) {
-            flags.put(more[i], more[i + 1]);
+        for (int i = 0; i < overrides.length; i += 2) {
+            flags.put(overrides[i], overrides[i + 1]);
         }
         return ServerConfig.of(flags);
     }
@@ -47,7 +47,7 @@ final class HttpPortsTest {
     }
 
     @Test
-    void the_port_for_monitoring_serves_metrics_and_health_and_nothing_else() throws Exception {
+    void metrics_listener_serves_only_metrics_and_health() throws Exception {
         ServerConfig config = config("listen-metrics-urls", ANY, "host-whitelist", "nobody.example");
         try (NightjarServer server = NightjarServer.start(config);
                 HttpClient client = HttpClient.newHttpClient()) {
@@ -59,13 +59,13 @@ final class HttpPortsTest {
                 assertThat(get(client, monitoring, path).statusCode()).as(path).isEqualTo(404);
             }
             assertThat(get(client, server.clientUrls().getFirst(), "/health").statusCode())
-                    .as("which web pages may come is a rule of the client port")
+                    .as("the host whitelist applies only to the client listener")
                     .isEqualTo(421);
         }
     }
 
     @Test
-    void http_may_have_a_port_of_its_own() throws Exception {
+    void http_can_be_served_on_a_separate_listener() throws Exception {
         try (NightjarServer server = NightjarServer.start(config("listen-client-http-urls", ANY));
                 HttpClient client = HttpClient.newHttpClient()) {
             ServerUrl http = server.httpUrls().getFirst();
@@ -81,9 +81,9 @@ final class HttpPortsTest {
                     HttpResponse.BodyHandlers.ofString());
             assertThat(json.body()).startsWith("{\"header\":{");
             assertThat(json.headers().firstValue("access-control-allow-origin")).contains("*");
-            HttpResponse<String> elsewhere = get(client, server.clientUrls().getFirst(), "/health");
-            assertThat(elsewhere.statusCode()).isEqualTo(404);
-            assertThat(elsewhere.body()).contains("--listen-client-http-urls");
+            HttpResponse<String> grpcOnly = get(client, server.clientUrls().getFirst(), "/health");
+            assertThat(grpcOnly.statusCode()).isEqualTo(404);
+            assertThat(grpcOnly.body()).contains("--listen-client-http-urls");
         }
     }
 
@@ -98,7 +98,7 @@ final class HttpPortsTest {
                 "listen-metrics-urls; https://127.0.0.1:4712; client TLS key/cert (--cert-file, --key-file) must be"
                         + " provided for metrics secure url",
             })
-    void urls_that_cannot_be_served_are_refused_before_anything_starts(String flag, String url, String error) {
+    void invalid_listen_urls_are_rejected_before_any_file_is_created(String flag, String url, String error) {
         assertThatThrownBy(() -> NightjarServer.start(config("listen-client-urls", "http://127.0.0.1:4711", flag, url)))
                 .isInstanceOf(StartFailure.class)
                 .hasMessage(error);

@@ -16,29 +16,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings to a scrape what only the event loops know: how far watchers lag, and what is queued for their streams. Any
- * thread but a loop; one survey at a time, whoever asks. A loop that is too busy to answer soon holds up no scrape: the
- * figures of the last survey are shown then.
+ * Exports watcher lag and queued bytes, which are collected from the event loops before each scrape. Concurrent scrapes
+ * share one collection. If an event loop is too busy to respond in time, the previous values are exported. Thread-safe.
  */
-final class WatchFigures {
-    /**
-     * As long as a scrape may be made to wait; all loops answer within milliseconds unless millions of watchers lag.
-     */
-    static final Duration PATIENCE = Duration.ofMillis(500);
+final class WatchLagMetrics {
+    /** The maximum delay of a scrape. Collection takes milliseconds unless millions of watchers are lagging. */
+    static final Duration COLLECT_TIMEOUT = Duration.ofMillis(500);
 
-    private static final Logger LOG = LoggerFactory.getLogger(WatchFigures.class);
+    private static final Logger LOG = LoggerFactory.getLogger(WatchLagMetrics.class);
 
-    private final Supplier<CompletableFuture<WatchSurvey>> surveyor;
-    private final Duration patience;
+    private final Supplier<CompletableFuture<WatchSurvey>> collector;
+    private final Duration timeout;
     private volatile WatchSurvey last = WatchSurvey.NONE;
-    private CompletableFuture<Void> underWay = CompletableFuture.completedFuture(null); // guarded by this
+    private CompletableFuture<Void> inFlight = CompletableFuture.completedFuture(null); // guarded by this
 
-    WatchFigures(Supplier<CompletableFuture<WatchSurvey>> surveyor, Duration patience) {
-        this.surveyor = surveyor;
-        this.patience = patience;
+    WatchLagMetrics(Supplier<CompletableFuture<WatchSurvey>> collector, Duration timeout) {
+        this.collector = collector;
+        this.timeout = timeout;
     }
 
-    void show(Metrics metrics) {
+    void bind(Metrics metrics) {
         metrics.beforeScrape(this::refresh);
         metrics.watchQueuedBytes.bind(() -> last.totals().queuedBytes());
         metrics.watchLag.bind(() -> last.lag(0.5), "0.5");
@@ -48,7 +45,7 @@ final class WatchFigures {
 
     private void refresh() {
         try {
-            current().get(patience.toNanos(), TimeUnit.NANOSECONDS);
+            collect().get(timeout.toNanos(), TimeUnit.NANOSECONDS);
         } catch (TimeoutException | RejectedExecutionException | ExecutionException e) {
             LOG.atDebug().setCause(e).log("failed to collect watch stats; exporting the previous values");
         } catch (InterruptedException e) {
@@ -56,10 +53,10 @@ final class WatchFigures {
         }
     }
 
-    private synchronized CompletableFuture<Void> current() {
-        if (underWay.isDone()) {
-            underWay = surveyor.get().thenAccept(survey -> last = survey);
+    private synchronized CompletableFuture<Void> collect() {
+        if (inFlight.isDone()) {
+            inFlight = collector.get().thenAccept(stats -> last = stats);
         }
-        return underWay;
+        return inFlight;
     }
 }

@@ -16,17 +16,17 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-final class PatientExporterTest {
+final class WarningSpanExporterTest {
     @RegisterExtension
-    final LogLines lines = LogLines.of(PatientExporter.class);
+    final LogLines lines = LogLines.of(WarningSpanExporter.class);
 
     private long now;
 
-    /** Is never there. */
-    private static final class NoCollector implements SpanExporter {
+    /** An exporter whose collector is unreachable. */
+    private static final class FailingExporter implements SpanExporter {
         @Override
         public CompletableResultCode export(Collection<SpanData> spans) {
-            return CompletableResultCode.ofExceptionalFailure(new IOException("nobody there"));
+            return CompletableResultCode.ofExceptionalFailure(new IOException("connection refused"));
         }
 
         @Override
@@ -41,13 +41,14 @@ final class PatientExporterTest {
     }
 
     @Test
-    void a_collector_that_is_away_is_told_of_once_in_a_while() {
-        try (PatientExporter exporter = new PatientExporter(new NoCollector(), "localhost:4317", () -> now)) {
+    void export_failures_are_logged_once_per_interval() {
+        try (WarningSpanExporter exporter =
+                new WarningSpanExporter(new FailingExporter(), "localhost:4317", () -> now)) {
             for (int i = 0; i < 100; i++) {
                 assertThat(exporter.export(List.of()).isSuccess()).isFalse();
             }
             assertThat(lines.events()).hasSize(1);
-            now += PatientExporter.PAUSE_NANOS;
+            now += WarningSpanExporter.WARNING_INTERVAL_NANOS;
             assertThat(exporter.export(List.of()).isSuccess()).isFalse();
             assertThat(lines.events()).hasSize(2);
         }

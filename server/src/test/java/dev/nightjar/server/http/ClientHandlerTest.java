@@ -18,23 +18,23 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class HttpFrontendTest {
+class ClientHandlerTest {
     private final FakeHealth health = new FakeHealth();
     private final Metrics metrics = new Metrics();
-    private final HttpHandler frontend = Pages.of(health, metrics, Runnable::run, null);
+    private final HttpHandler handler = TestHandlers.of(health, metrics, Runnable::run, null);
 
     @Test
-    void a_healthy_server_says_so_without_newline() {
-        Answer answer = get("/health");
+    void healthy_response_has_no_trailing_newline() {
+        FakeExchange exchange = get("/health");
 
-        assertThat(answer.status()).isEqualTo(200);
-        assertThat(answer.contentType()).isEqualTo("text/plain; charset=utf-8");
-        assertThat(answer.text()).isEqualTo("{\"health\":\"true\",\"reason\":\"\"}");
+        assertThat(exchange.status()).isEqualTo(200);
+        assertThat(exchange.contentType()).isEqualTo("text/plain; charset=utf-8");
+        assertThat(exchange.text()).isEqualTo("{\"health\":\"true\",\"reason\":\"\"}");
         assertThat(metrics.text()).contains("etcd_server_health_success 1\n", "etcd_server_health_failures 0\n");
     }
 
     @Test
-    void an_alarm_makes_it_unhealthy_unless_excluded() {
+    void alarm_fails_health_unless_excluded() {
         health.alarms.add("NOSPACE");
 
         assertThat(get("/health").status()).isEqualTo(503);
@@ -45,14 +45,14 @@ class HttpFrontendTest {
     }
 
     @Test
-    void an_alarm_of_a_new_kind_is_unknown() {
+    void unrecognized_alarm_is_reported_as_unknown() {
         health.alarms.add("FIRE");
 
         assertThat(get("/health").text()).isEqualTo("{\"health\":\"false\",\"reason\":\"ALARM UNKNOWN\"}\n");
     }
 
     @Test
-    void without_leader_only_a_local_read_is_healthy() {
+    void only_serializable_health_passes_without_a_leader() {
         health.leader = false;
         health.linearizableError = "etcdserver: no leader";
 
@@ -61,29 +61,29 @@ class HttpFrontendTest {
     }
 
     @Test
-    void a_failed_read_is_told() {
+    void failed_read_is_reported() {
         health.linearizableError = "etcdserver: request \"x\" timed out";
 
-        Answer answer = get("/health");
+        FakeExchange exchange = get("/health");
 
-        assertThat(answer.status()).isEqualTo(503);
-        assertThat(answer.text())
+        assertThat(exchange.status()).isEqualTo(503);
+        assertThat(exchange.text())
                 .isEqualTo(
                         "{\"health\":\"false\",\"reason\":\"RANGE ERROR:etcdserver: request \\\"x\\\" timed out\"}\n");
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"/health", "/version", "/livez", "/readyz", "/readyz/non_learner"})
-    void other_methods_than_get_are_refused(String path) {
-        Answer answer = call("POST", path);
+    void methods_other_than_get_are_rejected(String path) {
+        FakeExchange exchange = call("POST", path);
 
-        assertThat(answer.status()).isEqualTo(405);
-        assertThat(answer.headers()).containsEntry("Allow", "GET");
-        assertThat(answer.text()).isEqualTo("Method Not Allowed\n");
+        assertThat(exchange.status()).isEqualTo(405);
+        assertThat(exchange.headers()).containsEntry("Allow", "GET");
+        assertThat(exchange.text()).isEqualTo("Method Not Allowed\n");
     }
 
     @Test
-    void livez_and_readyz_are_terse_unless_asked() {
+    void livez_and_readyz_list_checks_only_if_verbose() {
         assertThat(get("/livez").text()).isEqualTo("ok\n");
         assertThat(get("/readyz").text()).isEqualTo("ok\n");
         assertThat(get("/livez?verbose").text()).isEqualTo("[+]serializable_read ok\nok\n");
@@ -97,14 +97,14 @@ class HttpFrontendTest {
     }
 
     @Test
-    void a_failed_check_is_listed_with_the_others() {
+    void failure_lists_all_checks() {
         health.linearizableError = "etcdserver: leader changed";
         health.alarms.add("CORRUPT");
 
-        Answer answer = get("/readyz");
+        FakeExchange exchange = get("/readyz");
 
-        assertThat(answer.status()).isEqualTo(503);
-        assertThat(answer.text()).isEqualTo("""
+        assertThat(exchange.status()).isEqualTo(503);
+        assertThat(exchange.text()).isEqualTo("""
                         [-]data_corruption failed: alarm activated: CORRUPT
                         [+]serializable_read ok
                         [-]linearizable_read failed: etcdserver: leader changed
@@ -118,7 +118,7 @@ class HttpFrontendTest {
     }
 
     @Test
-    void a_single_check_has_its_own_path() {
+    void each_check_has_its_own_path() {
         health.learner = true;
 
         assertThat(get("/readyz/non_learner").status()).isEqualTo(503);
@@ -131,18 +131,18 @@ class HttpFrontendTest {
     }
 
     @Test
-    void an_answer_waits_for_the_slowest_check() {
+    void response_waits_for_the_slowest_check() {
         health.hold();
 
-        Answer answer = get("/readyz");
+        FakeExchange exchange = get("/readyz");
 
-        assertThat(answer.sent()).isFalse();
+        assertThat(exchange.hasResponded()).isFalse();
         health.release();
-        assertThat(answer.status()).isEqualTo(200);
+        assertThat(exchange.status()).isEqualTo(200);
     }
 
     @Test
-    void a_read_that_breaks_is_an_answer_too() {
+    void exceptional_read_is_reported() {
         health.fail();
 
         assertThat(get("/health").text()).contains("RANGE ERROR:", "closed");
@@ -150,7 +150,7 @@ class HttpFrontendTest {
     }
 
     @Test
-    void the_version_tells_server_cluster_and_storage() {
+    void version_reports_server_cluster_and_storage() {
         assertThat(get("/version").text())
                 .isEqualTo("{\"etcdserver\":\"3.7.3\",\"etcdcluster\":\"3.7.0\",\"storage\":\"3.7.0\"}");
         assertThat(get("/version").contentType()).isEqualTo("application/json");
@@ -161,11 +161,11 @@ class HttpFrontendTest {
     }
 
     @Test
-    void metrics_are_text_and_count_themselves() {
-        Answer answer = get("/metrics");
+    void scrapes_return_text_and_are_counted() {
+        FakeExchange exchange = get("/metrics");
 
-        assertThat(answer.contentType()).isEqualTo("text/plain; version=0.0.4; charset=utf-8");
-        assertThat(answer.text())
+        assertThat(exchange.contentType()).isEqualTo("text/plain; version=0.0.4; charset=utf-8");
+        assertThat(exchange.text())
                 .contains("etcd_server_version{server_version=\"3.7.3\"} 1\n")
                 .contains("promhttp_metric_handler_requests_in_flight 1\n")
                 .contains("promhttp_metric_handler_requests_total{code=\"200\"} 0\n");
@@ -175,13 +175,13 @@ class HttpFrontendTest {
     }
 
     @Test
-    void metrics_are_compressed_for_who_accepts_that() throws IOException {
-        Answer answer = new Answer("GET", "/metrics");
-        answer.requestHeader("accept-encoding", "br, gzip;q=0.5");
-        frontend.handle(answer);
+    void metrics_are_gzipped_if_accepted() throws IOException {
+        FakeExchange exchange = new FakeExchange("GET", "/metrics");
+        exchange.requestHeader("accept-encoding", "br, gzip;q=0.5");
+        handler.handle(exchange);
 
-        assertThat(answer.headers()).containsEntry("Content-Encoding", "gzip");
-        try (GZIPInputStream in = new GZIPInputStream(new ByteArrayInputStream(answer.body()))) {
+        assertThat(exchange.headers()).containsEntry("Content-Encoding", "gzip");
+        try (GZIPInputStream in = new GZIPInputStream(new ByteArrayInputStream(exchange.body()))) {
             assertThat(new String(in.readAllBytes(), StandardCharsets.UTF_8)).contains("etcd_server_has_leader 0\n");
         }
     }
@@ -196,13 +196,13 @@ class HttpFrontendTest {
                 "'gzip; q=0'; false",
                 "'gzip;q=0.0'; false"
             })
-    void the_list_of_encodings_is_read(String accepted, boolean gzip) {
+    void accept_encoding_is_parsed(String accepted, boolean gzip) {
         assertThat(MonitoringHandler.acceptsGzip(accepted)).isEqualTo(gzip);
         assertThat(MonitoringHandler.acceptsGzip("xgzip, *")).isFalse();
     }
 
     @Test
-    void a_source_that_fails_is_an_answer_too() {
+    void failing_metric_source_results_in_500() {
         metrics.lastScrub.bind(() -> {
             throw new IllegalStateException("gone");
         });
@@ -212,49 +212,49 @@ class HttpFrontendTest {
     }
 
     @Test
-    void scrapes_after_the_executor_has_closed_are_refused() {
-        HttpHandler closing = Pages.of(
+    void scrape_after_executor_shutdown_results_in_503() {
+        HttpHandler closing = TestHandlers.of(
                 health,
                 metrics,
                 _ -> {
                     throw new RejectedExecutionException();
                 },
                 null);
-        Answer answer = new Answer("GET", "/metrics");
-        closing.handle(answer);
+        FakeExchange exchange = new FakeExchange("GET", "/metrics");
+        closing.handle(exchange);
 
-        assertThat(answer.status()).isEqualTo(503);
+        assertThat(exchange.status()).isEqualTo(503);
     }
 
     @Test
     void any_other_path_is_not_found() {
         for (String path : new String[] {"/", "/v2/keys", "/healthz", "/health/", "/livez/", "/config/local/log"}) {
-            Answer answer = get(path);
-            assertThat(answer.status()).as(path).isEqualTo(404);
-            assertThat(answer.text()).isEqualTo("404 page not found\n");
+            FakeExchange exchange = get(path);
+            assertThat(exchange.status()).as(path).isEqualTo(404);
+            assertThat(exchange.text()).isEqualTo("404 page not found\n");
         }
     }
 
     @Test
-    void every_answer_lets_pages_of_other_origins_in() {
+    void wildcard_cors_headers_are_added_to_all_responses() {
         for (String path : new String[] {"/health", "/metrics", "/nope"}) {
             assertThat(get(path).headers())
                     .containsEntry("Access-Control-Allow-Origin", "*")
                     .containsEntry("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE")
                     .containsEntry("Access-Control-Allow-Headers", "accept, content-type, authorization");
         }
-        Answer options = call("OPTIONS", "/v3/kv/put");
+        FakeExchange options = call("OPTIONS", "/v3/kv/put");
         assertThat(options.status()).isEqualTo(200);
         assertThat(options.body()).isEmpty();
     }
 
-    private Answer get(String target) {
+    private FakeExchange get(String target) {
         return call("GET", target);
     }
 
-    private Answer call(String method, String target) {
-        Answer answer = new Answer(method, target);
-        frontend.handle(answer);
-        return answer;
+    private FakeExchange call(String method, String target) {
+        FakeExchange exchange = new FakeExchange(method, target);
+        handler.handle(exchange);
+        return exchange;
     }
 }

@@ -24,43 +24,43 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class DebugPagesTest {
+class DebugHandlerTest {
     @TempDir
     Path directory;
 
-    private static HttpHandler pages(boolean enabled) {
-        return Pages.of(
+    private static HttpHandler handler(boolean enabled) {
+        return TestHandlers.of(
                 new FakeHealth(), new Metrics(), Runnable::run, enabled ? _ -> new CompletableFuture<>() : null);
     }
 
-    private static Answer get(String target) {
-        Answer answer = new Answer("GET", target);
-        pages(true).handle(answer);
-        return answer;
+    private static FakeExchange get(String target) {
+        FakeExchange exchange = new FakeExchange("GET", target);
+        handler(true).handle(exchange);
+        return exchange;
     }
 
     @Test
-    void variables_are_json_with_one_of_them_a_line() {
+    void vars_are_json_with_one_variable_per_line() {
         assertThat(get("/debug/vars").text()).isEqualTo("{\n\"answer\": 42\n}\n");
         assertThat(get("/debug/vars").contentType()).isEqualTo("application/json");
     }
 
     @Test
-    void profiles_are_there_only_where_they_are_wanted() {
-        Answer answer = new Answer("GET", "/debug/pprof/");
-        pages(false).handle(answer);
-        assertThat(answer.status()).isEqualTo(404);
+    void profiles_are_served_only_if_enabled() {
+        FakeExchange exchange = new FakeExchange("GET", "/debug/pprof/");
+        handler(false).handle(exchange);
+        assertThat(exchange.status()).isEqualTo(404);
         assertThat(get("/debug/pprof/").text()).contains("/debug/pprof/profile?seconds=30");
     }
 
     @Test
-    void threads_and_objects_are_told_by_the_jvm_itself() {
+    void thread_dump_and_heap_histogram_are_served() {
         assertThat(get("/debug/pprof/goroutine").text()).contains("\"main\"", "java.lang.Thread.State");
         assertThat(get("/debug/pprof/heap").text()).contains("#instances", "java.lang.String");
     }
 
     @Test
-    void who_asks_for_another_profile_is_told_where_to_look() {
+    void unsupported_profile_names_an_alternative() {
         assertThat(get("/debug/pprof/allocs").status()).isEqualTo(404);
         assertThat(get("/debug/pprof/allocs").text()).contains("jfr view allocation-by-site", "/debug/pprof/profile");
         assertThat(get("/debug/pprof/nope").text()).isEqualTo("Unknown profile\n");
@@ -68,27 +68,27 @@ class DebugPagesTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"0", "-1", "301", "99999", "x", ""})
-    void a_recording_has_a_limit(String seconds) {
-        Answer answer = get("/debug/pprof/profile?seconds=" + seconds);
-        assertThat(answer.status()).isEqualTo(400);
-        assertThat(answer.text()).isEqualTo("seconds must be a number from 1 to 300\n");
+    void invalid_recording_duration_is_rejected(String seconds) {
+        FakeExchange exchange = get("/debug/pprof/profile?seconds=" + seconds);
+        assertThat(exchange.status()).isEqualTo(400);
+        assertThat(exchange.text()).isEqualTo("seconds must be a number from 1 to 300\n");
     }
 
     @Test
-    void one_recording_is_made_at_a_time_and_holds_no_secrets() throws Exception {
-        HttpHandler pages = pages(true);
+    void recording_is_exclusive_and_contains_no_secrets() throws Exception {
+        HttpHandler handler = handler(true);
         CompletableFuture<byte[]> file = new CompletableFuture<>();
-        Answer first = new Answer("GET", "/debug/pprof/profile?seconds=1", file::complete);
-        // Somebody else records all there is, the environment among it.
+        FakeExchange first = new FakeExchange("GET", "/debug/pprof/profile?seconds=1", file::complete);
+        // A concurrent recording captures sensitive events, including the environment.
         try (Recording other = new Recording(Configuration.getConfiguration("default"))) {
             other.start();
-            pages.handle(first);
-            Answer second = new Answer("GET", "/debug/pprof/profile?seconds=1");
-            pages.handle(second);
+            handler.handle(first);
+            FakeExchange second = new FakeExchange("GET", "/debug/pprof/profile?seconds=1");
+            handler.handle(second);
             assertThat(second.status()).isEqualTo(503);
             assertThat(second.text()).isEqualTo("a recording is already in progress\n");
             while (!file.isDone()) {
-                Thread.onSpinWait(); // somebody has to work for there to be something to see
+                Thread.onSpinWait(); // burns CPU time so that there are execution samples
             }
         }
         assertThat(Files.getPosixFilePermissions(Path.of(System.getProperty("jdk.jfr.repository"))))
@@ -103,21 +103,21 @@ class DebugPagesTest {
     }
 
     @Test
-    void a_busy_server_says_so() {
-        Answer answer = new Answer("GET", "/debug/vars");
-        Pages.of(
+    void rejected_task_results_in_503() {
+        FakeExchange exchange = new FakeExchange("GET", "/debug/vars");
+        TestHandlers.of(
                         new FakeHealth(),
                         new Metrics(),
                         _ -> {
                             throw new RejectedExecutionException();
                         },
                         null)
-                .handle(answer);
-        assertThat(answer.status()).isEqualTo(503);
+                .handle(exchange);
+        assertThat(exchange.status()).isEqualTo(503);
     }
 
     @Test
-    void who_looks_for_calls_is_told_where_they_are() {
+    void request_trace_paths_name_the_alternatives() {
         assertThat(get("/debug/requests").text()).contains("--log-level=debug", "--enable-distributed-tracing");
         assertThat(get("/debug/events").status()).isEqualTo(200);
     }

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class GoFloatTest {
+class MetricsTextTest {
 
     @ParameterizedTest
     @CsvSource({
@@ -35,14 +35,14 @@ class GoFloatTest {
         "1764500000.25, 1.76450000025e+09",
         "1e100, 1e+100",
     })
-    void a_number_is_written_as_go_does(double number, String text) {
+    void numbers_are_formatted_like_go(double number, String text) {
         StringBuilder out = new StringBuilder();
         MetricsText.appendFloat(out, number);
         assertThat(out).hasToString(text);
     }
 
     @Test
-    void what_is_no_number_has_a_name() {
+    void nan_and_infinities_are_formatted_like_go() {
         StringBuilder out = new StringBuilder();
         MetricsText.appendFloat(out, Double.NaN);
         MetricsText.appendFloat(out, Double.POSITIVE_INFINITY);

@@ -30,27 +30,27 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What comes to the port for members from those who are none. */
+/** Sends garbage and client traffic to the peer listener. */
 @Timeout(120)
-final class PeerPortTest {
-    private static final int STRANGERS = 200;
+final class PeerListenerTest {
+    private static final int CONNECTIONS = 200;
 
     @TempDir
     Path directory;
 
-    /** Opens connections, says nonsense on every second one, and leaves all open. */
-    private static List<Socket> strangers(int port) throws IOException {
+    /** Opens connections, writes random bytes to every second one, and leaves them open. */
+    private static List<Socket> garbageConnections(int port) throws IOException {
         Random random = new Random(1);
         List<Socket> sockets = new ArrayList<>();
-        for (int i = 0; i < STRANGERS; i++) {
+        for (int i = 0; i < CONNECTIONS; i++) {
             Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
             sockets.add(socket);
-            byte[] nonsense = new byte[i % 2 * 1000];
-            random.nextBytes(nonsense);
+            byte[] garbage = new byte[i % 2 * 1000];
+            random.nextBytes(garbage);
             try {
-                socket.getOutputStream().write(nonsense);
+                socket.getOutputStream().write(garbage);
             } catch (SocketException e) {
-                assertThat(e).hasMessageMatching("(?i)broken pipe|connection reset.*"); // it was closed already
+                assertThat(e).hasMessageMatching("(?i)broken pipe|connection reset.*"); // already closed by the server
             }
         }
         return sockets;
@@ -69,7 +69,7 @@ final class PeerPortTest {
         }
     }
 
-    private static int ask(HttpClient client, int port, String path, int bodyBytes) throws Exception {
+    private static int request(HttpClient client, int port, String path, int bodyBytes) throws Exception {
         HttpRequest request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path))
                 .method(bodyBytes == 0 ? "GET" : "POST", HttpRequest.BodyPublishers.ofByteArray(new byte[bodyBytes]))
                 .build();
@@ -77,7 +77,7 @@ final class PeerPortTest {
     }
 
     @Test
-    void strangers_get_nothing_done_and_disturb_nobody() throws Exception {
+    void non_peer_traffic_is_rejected_and_does_not_affect_clients() throws Exception {
         ServerConfig config = ServerConfig.of(Map.of(
                 "data-dir", directory.resolve("data").toString(),
                 "listen-peer-urls", "http://127.0.0.1:0",
@@ -86,14 +86,14 @@ final class PeerPortTest {
         try (NightjarServer server = NightjarServer.start(config);
                 HttpClient client = HttpClient.newHttpClient()) {
             int port = server.peerUrls().getFirst().port();
-            List<Socket> strangers = strangers(port);
+            List<Socket> garbageConnections = garbageConnections(port);
             assertThatThrownBy(() -> put(port)).hasMessageContaining("UNIMPLEMENTED");
-            assertThat(ask(client, port, "/nightjar.Peer/Log", 10)).isEqualTo(404);
-            assertThat(ask(client, port, "/v3/kv/put", 10)).isEqualTo(404);
-            assertThat(ask(client, port, "/members", 0)).isEqualTo(200);
+            assertThat(request(client, port, "/nightjar.Peer/Log", 10)).isEqualTo(404);
+            assertThat(request(client, port, "/v3/kv/put", 10)).isEqualTo(404);
+            assertThat(request(client, port, "/members", 0)).isEqualTo(200);
             put(server.clientUrls().getFirst().port());
-            for (Socket stranger : strangers) {
-                stranger.close();
+            for (Socket socket : garbageConnections) {
+                socket.close();
             }
         }
     }

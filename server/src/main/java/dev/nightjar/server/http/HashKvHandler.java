@@ -24,35 +24,33 @@ import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 
 /**
- * {@code /members/hashkv}: the hash of this member's history, as etcd's members ask one another for it: a GET whose
- * body names the revision. All else is left to others. Runs on event loops.
+ * Serves {@code /members/hashkv} on the peer listener and delegates all other paths. As in etcd, the request is a GET
+ * whose JSON body names the revision to hash up to. Called on event loops.
  */
-public final class HashPage implements HttpHandler {
+public final class HashKvHandler implements HttpHandler {
     private static final String PATH = "/members/hashkv";
 
-    /** Several times what a revision takes. */
-    private static final int MOST_BYTES = 1024;
+    private static final int MAX_BODY_BYTES = 1024;
 
     private final String clusterId;
-    private final LongSupplier revision;
-    private final LongFunction<CompletableFuture<KvHash>> hashes;
-    private final HttpHandler others;
+    private final LongSupplier currentRevision;
+    private final LongFunction<CompletableFuture<KvHash>> hasher;
+    private final HttpHandler next;
 
     /**
-     * @param clusterId in its text form
-     * @param revision the newest one
-     * @param hashes computes the hash up to a revision, 0 for the newest
-     * @param others serve all other paths
+     * @param clusterId the cluster ID in hexadecimal
+     * @param currentRevision supplies the current revision
+     * @param hasher computes the hash up to a revision, where 0 means the current one
      */
-    public HashPage(
+    public HashKvHandler(
             String clusterId,
-            LongSupplier revision,
-            LongFunction<CompletableFuture<KvHash>> hashes,
-            HttpHandler others) {
-        this.others = others;
+            LongSupplier currentRevision,
+            LongFunction<CompletableFuture<KvHash>> hasher,
+            HttpHandler next) {
+        this.next = next;
         this.clusterId = clusterId;
-        this.revision = revision;
-        this.hashes = hashes;
+        this.currentRevision = currentRevision;
+        this.hasher = hasher;
     }
 
     @Override
@@ -60,7 +58,7 @@ public final class HashPage implements HttpHandler {
         if (exchange.path().equals(PATH)) {
             Response.requireGet(exchange, this::serve);
         } else {
-            others.handle(exchange);
+            next.handle(exchange);
         }
     }
 
@@ -69,33 +67,34 @@ public final class HashPage implements HttpHandler {
         if (remoteClusterId != null && !remoteClusterId.isEmpty() && !remoteClusterId.equals(clusterId)) {
             Response.error(412, "cluster ID mismatch").send(exchange);
         } else {
-            exchange.open(Question::new);
+            exchange.open(RequestListener::new);
         }
     }
 
-    /** The answer to a body. */
-    CompletableFuture<Response> answer(String body) {
-        long asked;
+    /** Computes the response for a complete request body. */
+    CompletableFuture<Response> process(String body) {
+        long requestedRevision;
         try {
-            JsonObject question = JsonParser.parseString(body).getAsJsonObject();
-            asked = question.has("revision") ? question.get("revision").getAsLong() : 0;
+            JsonObject request = JsonParser.parseString(body).getAsJsonObject();
+            requestedRevision =
+                    request.has("revision") ? request.get("revision").getAsLong() : 0;
         } catch (JsonParseException | IllegalStateException | NumberFormatException | UnsupportedOperationException e) {
             return CompletableFuture.completedFuture(Response.error(400, "error unmarshalling request"));
         }
-        return hashes.apply(asked).handle((hash, failure) -> {
+        return hasher.apply(requestedRevision).handle((hash, failure) -> {
             Throwable reason = failure instanceof CompletionException ? failure.getCause() : failure;
-            return reason == null ? found(hash) : Response.error(400, text(reason));
+            return reason == null ? toResponse(hash) : Response.error(400, errorText(reason));
         });
     }
 
-    private Response found(KvHash hash) {
-        return Response.json("{\"header\":{\"revision\":" + revision.getAsLong() + "},\"hash\":"
+    private Response toResponse(KvHash hash) {
+        return Response.json("{\"header\":{\"revision\":" + currentRevision.getAsLong() + "},\"hash\":"
                         + Integer.toUnsignedString(hash.hash()) + ",\"compact_revision\":" + hash.compactedRevision()
                         + ",\"hash_revision\":" + hash.revision() + "}")
                 .withHeader(PeerFrontend.CLUSTER_ID, clusterId);
     }
 
-    private static String text(Throwable reason) {
+    private static String errorText(Throwable reason) {
         return switch (reason) {
             case RevisionCompactedException _ -> "mvcc: required revision has been compacted";
             case FutureRevisionException _ -> "mvcc: required revision is a future revision";
@@ -103,51 +102,51 @@ public final class HashPage implements HttpHandler {
         };
     }
 
-    /** A request whose body is still to come. Owned by its loop. */
-    private final class Question implements HttpCall.Listener {
+    /** Accumulates the body of one request. Confined to the call's event loop. */
+    private final class RequestListener implements HttpCall.Listener {
         private final HttpCall call;
         private final StringBuilder body = new StringBuilder();
-        private boolean answered;
+        private boolean responded;
 
-        Question(HttpCall call) {
+        RequestListener(HttpCall call) {
             this.call = call;
             call.read();
         }
 
         @Override
-        public void onBody(ByteBuf piece) {
-            if (body.length() + piece.readableBytes() > MOST_BYTES) {
-                reply(Response.error(400, "error reading body"));
+        public void onBody(ByteBuf chunk) {
+            if (body.length() + chunk.readableBytes() > MAX_BODY_BYTES) {
+                respond(Response.error(400, "error reading body"));
                 return;
             }
-            body.append(piece.toString(StandardCharsets.UTF_8));
+            body.append(chunk.toString(StandardCharsets.UTF_8));
             call.read();
         }
 
         @Override
         public void onEnd() {
-            if (!answered) {
-                var _ = answer(body.toString()).thenAcceptAsync(this::reply, call.loop());
+            if (!responded) {
+                var _ = process(body.toString()).thenAcceptAsync(this::respond, call.loop());
             }
         }
 
         @Override
         public void onInputFailed(Status status) {
-            reply(Response.error(400, String.valueOf(status.getDescription())));
+            respond(Response.error(400, String.valueOf(status.getDescription())));
         }
 
-        private void reply(Response reply) {
-            if (!answered) {
-                answered = true;
-                call.begin(reply.status(), reply.contentType(), Map.copyOf(reply.headers()));
-                call.send(Unpooled.wrappedBuffer(reply.body()));
+        private void respond(Response response) {
+            if (!responded) {
+                responded = true;
+                call.begin(response.status(), response.contentType(), Map.copyOf(response.headers()));
+                call.send(Unpooled.wrappedBuffer(response.body()));
                 call.end();
             }
         }
 
         @Override
         public void onClosed() {
-            answered = true;
+            responded = true;
         }
 
         @Override

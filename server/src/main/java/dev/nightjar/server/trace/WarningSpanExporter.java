@@ -15,22 +15,19 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Sends spans to a collector, and warns now and then of one that does not take them: the library would call each time
- * an error. Any thread.
- */
-final class PatientExporter implements SpanExporter {
-    private static final Logger LOG = LoggerFactory.getLogger(PatientExporter.class);
+/** Decorates an exporter to log export failures at most once every ten minutes. Thread-safe. */
+final class WarningSpanExporter implements SpanExporter {
+    private static final Logger LOG = LoggerFactory.getLogger(WarningSpanExporter.class);
 
-    static final long PAUSE_NANOS = TimeUnit.MINUTES.toNanos(10);
+    static final long WARNING_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(10);
 
-    private final SpanExporter collector;
+    private final SpanExporter delegate;
     private final String address;
     private final LongSupplier nanoClock;
     private final AtomicLong nextWarning;
 
-    PatientExporter(SpanExporter collector, String address, LongSupplier nanoClock) {
-        this.collector = collector;
+    WarningSpanExporter(SpanExporter delegate, String address, LongSupplier nanoClock) {
+        this.delegate = delegate;
         this.address = address;
         this.nanoClock = nanoClock;
         this.nextWarning = new AtomicLong(nanoClock.getAsLong());
@@ -38,7 +35,7 @@ final class PatientExporter implements SpanExporter {
 
     @Override
     public CompletableResultCode export(Collection<SpanData> spans) {
-        CompletableResultCode result = collector.export(spans);
+        CompletableResultCode result = delegate.export(spans);
         return result.whenComplete(() -> {
             if (!result.isSuccess()) {
                 warn(result.getFailureThrowable());
@@ -49,21 +46,21 @@ final class PatientExporter implements SpanExporter {
     private void warn(@Nullable Throwable failure) {
         long now = nanoClock.getAsLong();
         long next = nextWarning.get();
-        if (now - next >= 0 && nextWarning.compareAndSet(next, now + PAUSE_NANOS)) {
+        if (now - next >= 0 && nextWarning.compareAndSet(next, now + WARNING_INTERVAL_NANOS)) {
             LOG.atWarn()
                     .addKeyValue("address", address)
                     .addKeyValue("error", String.valueOf(failure))
-                    .log("failed to send traces; they are dropped until the collector takes them");
+                    .log("failed to send traces; dropping spans until the collector is available");
         }
     }
 
     @Override
     public CompletableResultCode flush() {
-        return collector.flush();
+        return delegate.flush();
     }
 
     @Override
     public CompletableResultCode shutdown() {
-        return collector.shutdown();
+        return delegate.shutdown();
     }
 }

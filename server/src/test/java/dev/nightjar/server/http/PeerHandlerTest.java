@@ -12,8 +12,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class PeerFrontendTest {
-    private final PeerFrontend frontend = new PeerFrontend(
+class PeerHandlerTest {
+    private final PeerFrontend handler = new PeerFrontend(
             () -> List.of(
                     Member.newBuilder()
                             .setID(-1)
@@ -30,45 +30,45 @@ class PeerFrontendTest {
             "cdf818194e3a8c32",
             () -> "3.7.0");
 
-    private Answer call(String method, String target) {
-        Answer answer = new Answer(method, target);
-        frontend.handle(answer);
-        return answer;
+    private FakeExchange call(String method, String target) {
+        FakeExchange exchange = new FakeExchange(method, target);
+        handler.handle(exchange);
+        return exchange;
     }
 
     @Test
-    void members_are_listed_by_id_without_what_is_empty() {
-        Answer answer = call("GET", "/members");
-        assertThat(answer.status()).isEqualTo(200);
-        assertThat(answer.contentType()).isEqualTo("application/json");
-        assertThat(answer.headers()).containsEntry("X-Etcd-Cluster-ID", "cdf818194e3a8c32");
-        assertThat(answer.text())
+    void members_are_sorted_by_id_and_omit_empty_fields() {
+        FakeExchange exchange = call("GET", "/members");
+        assertThat(exchange.status()).isEqualTo(200);
+        assertThat(exchange.contentType()).isEqualTo("application/json");
+        assertThat(exchange.headers()).containsEntry("X-Etcd-Cluster-ID", "cdf818194e3a8c32");
+        assertThat(exchange.text())
                 .isEqualTo("[{\"id\":1,\"peerURLs\":[\"http://a:1\"],\"isLearner\":true},"
                         + "{\"id\":18446744073709551615,\"peerURLs\":[\"http://b:1\",\"http://b:2\"],"
                         + "\"name\":\"b \\\"2\\\"\",\"clientURLs\":[\"http://b:3\"]}]\n");
     }
 
     @Test
-    void the_version_is_that_of_the_client_port() {
+    void version_matches_the_client_endpoint() {
         assertThat(call("GET", "/version").text())
                 .isEqualTo("{\"etcdserver\":\"3.7.3\",\"etcdcluster\":\"3.7.0\",\"storage\":\"3.7.0\"}");
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"/version", "/members"})
-    void other_methods_than_get_are_refused(String path) {
+    void methods_other_than_get_are_rejected(String path) {
         for (String method : List.of("POST", "OPTIONS", "HEAD")) {
-            Answer answer = call(method, path);
-            assertThat(answer.status()).isEqualTo(405);
-            assertThat(answer.headers()).containsEntry("Allow", "GET");
+            FakeExchange exchange = call(method, path);
+            assertThat(exchange.status()).isEqualTo(405);
+            assertThat(exchange.headers()).containsEntry("Allow", "GET");
         }
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"/", "/health", "/metrics", "/livez", "/members/"})
     void everything_else_is_not_found(String path) {
-        Answer answer = call("GET", path);
-        assertThat(answer.status()).isEqualTo(404);
-        assertThat(answer.text()).isEqualTo("404 page not found\n");
+        FakeExchange exchange = call("GET", path);
+        assertThat(exchange.status()).isEqualTo(404);
+        assertThat(exchange.text()).isEqualTo("404 page not found\n");
     }
 }

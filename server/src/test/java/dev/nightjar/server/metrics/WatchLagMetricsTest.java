@@ -14,36 +14,35 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import org.junit.jupiter.api.Test;
 
-/** A scrape asks the loops, and does without an answer if none comes. */
-class WatchFiguresTest {
+class WatchLagMetricsTest {
     private final Metrics metrics = new Metrics();
-    private final List<CompletableFuture<WatchSurvey>> surveys = new ArrayList<>();
+    private final List<CompletableFuture<WatchSurvey>> collections = new ArrayList<>();
 
-    private CompletableFuture<WatchSurvey> survey() {
-        surveys.add(new CompletableFuture<>());
-        return surveys.getLast();
+    private CompletableFuture<WatchSurvey> collect() {
+        collections.add(new CompletableFuture<>());
+        return collections.getLast();
     }
 
     @Test
-    void loops_that_do_not_answer_hold_up_no_scrape_and_are_not_asked_again() {
-        new WatchFigures(this::survey, Duration.ofMillis(1)).show(metrics);
+    void pending_collection_neither_blocks_scrapes_nor_is_repeated() {
+        new WatchLagMetrics(this::collect, Duration.ofMillis(1)).bind(metrics);
         assertThat(metrics.text()).contains("nightjar_watch_lag_revisions{quantile=\"1\"} 0\n");
         assertThat(metrics.text()).contains("nightjar_watch_queued_bytes 0\n");
-        assertThat(surveys).as("one is enough to wait for").hasSize(1);
+        assertThat(collections).as("scrapes share the pending collection").hasSize(1);
 
-        surveys.getFirst().complete(WatchSurvey.NONE);
+        collections.getFirst().complete(WatchSurvey.NONE);
         assertThat(metrics.text()).contains("nightjar_watch_queued_bytes 0\n");
-        assertThat(surveys).hasSize(2);
+        assertThat(collections).hasSize(2);
     }
 
     @Test
-    void loops_that_have_ended_are_no_failure() {
-        new WatchFigures(
+    void scrape_succeeds_after_the_event_loops_have_stopped() {
+        new WatchLagMetrics(
                         () -> {
                             throw new RejectedExecutionException("event executor terminated");
                         },
                         Duration.ofMinutes(1))
-                .show(metrics);
+                .bind(metrics);
         assertThat(metrics.text()).contains("nightjar_watch_queued_bytes 0\n");
     }
 }

@@ -15,58 +15,49 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.spi.LoggingEventBuilder;
 
-/**
- * Warns of commands and reads that took longer than they should, and has them counted. One that takes long holds up
- * all others behind it. Any thread.
- */
-final class SlowApplies {
-    private static final Logger LOG = LoggerFactory.getLogger(SlowApplies.class);
+/** Logs and counts applies and reads that exceed {@code --warning-apply-duration}. Thread-safe. */
+final class SlowApplyLogger {
+    private static final Logger LOG = LoggerFactory.getLogger(SlowApplyLogger.class);
 
-    private final Duration limit;
-    private final long limitNanos;
+    private final Duration threshold;
+    private final long thresholdNanos;
     private final CounterDataPoint counter;
 
-    SlowApplies(Metrics metrics, Duration limit) {
-        this.limit = limit;
-        this.limitNanos = limit.toNanos();
+    SlowApplyLogger(Metrics metrics, Duration threshold) {
+        this.threshold = threshold;
+        this.thresholdNanos = threshold.toNanos();
         this.counter = metrics.slowApplies;
     }
 
-    /** A command was carried out in this time. */
-    void command(CommandType type, byte[] body, Result result, long nanos) {
-        if (nanos > limitNanos) {
-            LoggingEventBuilder line = line(nanos, "", RequestText.ofCommand(type, body));
+    void onApply(CommandType type, byte[] body, Result result, long nanos) {
+        if (nanos > thresholdNanos) {
+            LoggingEventBuilder warning = warning(nanos, "", RequestText.ofCommand(type, body));
             (result instanceof Result.Failed failed
-                            ? line.addKeyValue("error", failed.error().text())
-                            : line.addKeyValue("response", "size:" + bytes(result)))
+                            ? warning.addKeyValue("error", failed.error().text())
+                            : warning.addKeyValue("response", "size:" + responseBytes(result)))
                     .log("apply request took too long");
         }
     }
 
-    /**
-     * Something was read in this time.
-     *
-     * @param kind {@code range} or {@code txn}
-     * @param parser of the request
-     */
-    void read(String kind, Parser<? extends Message> parser, byte[] request, long nanos) {
-        if (nanos > limitNanos) {
-            line(nanos, "read-only " + kind + " ", new RequestText(parser, request))
+    /** @param kind {@code range} or {@code txn} */
+    void onRead(String kind, Parser<? extends Message> parser, byte[] request, long nanos) {
+        if (nanos > thresholdNanos) {
+            warning(nanos, "read-only " + kind + " ", new RequestText(parser, request))
                     .log("apply request took too long");
         }
     }
 
-    private LoggingEventBuilder line(long nanos, String prefix, Object request) {
+    private LoggingEventBuilder warning(long nanos, String prefix, Object request) {
         counter.inc();
         return LOG.atWarn()
                 .addKeyValue("took", Duration.ofNanos(nanos))
-                .addKeyValue("expected-duration", limit)
+                .addKeyValue("expected-duration", threshold)
                 .addKeyValue("prefix", prefix)
                 .addKeyValue("request", request);
     }
 
-    /** What the answer has besides its header. */
-    private static long bytes(Result result) {
+    /** Returns the size of the response without its header. */
+    private static long responseBytes(Result result) {
         return switch (result) {
             case Result.Txn txn -> txn.response().getSerializedSize();
             case Result.Put put -> put.previous() == null ? 0 : put.previous().length;

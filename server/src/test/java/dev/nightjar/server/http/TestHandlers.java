@@ -15,11 +15,11 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Assembles the client listener's handlers as the server does. */
-final class Pages {
+final class TestHandlers {
 
     private static final List<String> ANY = List.of("*");
 
-    private Pages() {}
+    private TestHandlers() {}
 
     /** @param watchStats null to disable the debug endpoints */
     static HttpHandler of(
@@ -30,6 +30,6 @@ final class Pages {
         MonitoringHandler monitoring = new MonitoringHandler(health, metrics, executor);
         WatchersHandler watchers = watchStats == null ? null : new WatchersHandler(watchStats, executor);
         DebugHandler debug = new DebugHandler(() -> Map.of("answer", 42), watchers, executor);
-        return new AccessRules(ANY, ANY, new ClientHandler(() -> health.clusterVersion, monitoring, debug, null));
+        return new AccessController(ANY, ANY, new ClientHandler(() -> health.clusterVersion, monitoring, debug, null));
     }
 }

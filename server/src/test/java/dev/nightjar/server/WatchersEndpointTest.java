@@ -36,9 +36,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A server shows its watchers to who asks over HTTP, if it was told to. */
+/** Tests {@code /debug/watchers} and the watch metrics against a running server. */
 @Timeout(300)
-final class WatcherListingTest {
+final class WatchersEndpointTest {
     @TempDir
     Path directory;
 
@@ -67,8 +67,8 @@ final class WatcherListingTest {
                 .build();
     }
 
-    /** Passes on answers, and nothing of the end. */
-    private record Answers(BlockingQueue<WatchResponse> queue) implements StreamObserver<WatchResponse> {
+    /** Queues responses and ignores the end of the stream. */
+    private record ResponseQueue(BlockingQueue<WatchResponse> queue) implements StreamObserver<WatchResponse> {
         @Override
         public void onNext(WatchResponse response) {
             queue.add(response);
@@ -76,12 +76,12 @@ final class WatcherListingTest {
 
         @Override
         public void onError(Throwable error) {
-            // the channel is closed at the test's end
+            // expected when the test closes the channel
         }
 
         @Override
         public void onCompleted() {
-            // the server ends no watch stream
+            // the server never completes a watch stream
         }
     }
 
@@ -90,9 +90,9 @@ final class WatcherListingTest {
         try (NightjarServer server = start(Map.of("enable-pprof", "true"))) {
             ManagedChannel channel = connect(server);
             try {
-                BlockingQueue<WatchResponse> answers = new LinkedBlockingQueue<>();
+                BlockingQueue<WatchResponse> responses = new LinkedBlockingQueue<>();
                 StreamObserver<WatchRequest> requests =
-                        WatchGrpc.newStub(channel).watch(new Answers(answers));
+                        WatchGrpc.newStub(channel).watch(new ResponseQueue(responses));
                 requests.onNext(WatchRequest.newBuilder()
                         .setCreateRequest(WatchCreateRequest.newBuilder()
                                 .setKey(ByteString.copyFromUtf8("é\"/"))
@@ -100,11 +100,11 @@ final class WatcherListingTest {
                                 .setPrevKv(true)
                                 .addFilters(WatchCreateRequest.FilterType.NODELETE))
                         .build());
-                long revision = answers.take().getHeader().getRevision();
+                long revision = responses.take().getHeader().getRevision();
 
-                HttpResponse<String> page = get(server, "/debug/watchers?limit=5");
-                assertThat(page.statusCode()).isEqualTo(200);
-                assertThat(page.body())
+                HttpResponse<String> listing = get(server, "/debug/watchers?limit=5");
+                assertThat(listing.statusCode()).isEqualTo(200);
+                assertThat(listing.body())
                         .startsWith("{\"revision\":" + revision + ",\"totals\":{\"streams\":1,\"watchers\":1,"
                                 + "\"unsynced\":0,\"victims\":0,\"queued_bytes\":0},\"streams\":[{\"stream\":1,"
                                 + "\"client\":\"127.0.0.1:")
@@ -122,7 +122,7 @@ final class WatcherListingTest {
     }
 
     @Test
-    void the_page_is_there_for_who_asked_for_it_only() throws Exception {
+    void endpoint_is_disabled_by_default() throws Exception {
         try (NightjarServer server = start(Map.of())) {
             assertThat(get(server, "/debug/watchers").statusCode()).isEqualTo(404);
         }
@@ -132,12 +132,12 @@ final class WatcherListingTest {
     }
 
     @Test
-    void a_request_that_is_none_ends_its_stream_and_is_counted() throws Exception {
+    void malformed_watch_request_ends_the_stream_and_is_counted() throws Exception {
         MethodDescriptor<byte[], byte[]> watch = MethodDescriptor.<byte[], byte[]>newBuilder()
                 .setType(MethodDescriptor.MethodType.BIDI_STREAMING)
                 .setFullMethodName(WatchGrpc.getWatchMethod().getFullMethodName())
-                .setRequestMarshaller(new Bytes())
-                .setResponseMarshaller(new Bytes())
+                .setRequestMarshaller(new BytesMarshaller())
+                .setResponseMarshaller(new BytesMarshaller())
                 .build();
         try (NightjarServer server = start(Map.of())) {
             ManagedChannel channel = connect(server);
@@ -163,7 +163,7 @@ final class WatcherListingTest {
         }
     }
 
-    private static final class Bytes implements MethodDescriptor.Marshaller<byte[]> {
+    private static final class BytesMarshaller implements MethodDescriptor.Marshaller<byte[]> {
         @Override
         public InputStream stream(byte[] value) {
             return new ByteArrayInputStream(value);

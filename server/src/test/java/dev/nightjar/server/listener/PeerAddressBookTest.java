@@ -21,7 +21,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-final class MemberAddressesTest {
+final class PeerAddressBookTest {
     private static final MemberId ONE = new MemberId(1);
     private static final MemberId TWO = new MemberId(2);
 
@@ -36,18 +36,18 @@ final class MemberAddressesTest {
     }
 
     @Test
-    void the_registry_counts_as_soon_as_it_holds_members() throws Exception {
-        List<ServerUrl> learned = ServerUrl.parseList("http://a:1,http://b:1");
+    void registry_replaces_the_bootstrap_list_once_it_has_members() throws Exception {
+        List<ServerUrl> bootstrapUrls = ServerUrl.parseList("http://a:1,http://b:1");
         List<ServerUrl> replicated = ServerUrl.parseList("http://c:1");
-        MemberAddresses addresses = new MemberAddresses(List.of(member(ONE, "http://a:1", "http://b:1")), List.of());
-        assertThat(addresses.members()).isEqualTo(Map.of(ONE, learned));
+        PeerAddressBook addresses = new PeerAddressBook(List.of(member(ONE, "http://a:1", "http://b:1")), List.of());
+        assertThat(addresses.members()).isEqualTo(Map.of(ONE, bootstrapUrls));
         assertThat(addresses.isRemoved(TWO)).isFalse();
 
         try (MvccStore store = TestStore.open(directory, new LeaseTable())) {
             MemberRegistry registry = new MemberRegistry(store);
             Set<MemberId> needed = new HashSet<>();
-            addresses.follow(registry, needed::contains);
-            assertThat(addresses.members()).isEqualTo(Map.of(ONE, learned));
+            addresses.useRegistry(registry, needed::contains);
+            assertThat(addresses.members()).isEqualTo(Map.of(ONE, bootstrapUrls));
 
             registry.set(member(ONE, "nowhere", "http://c:1"));
             registry.set(member(TWO, "http://d:1"));
@@ -55,7 +55,7 @@ final class MemberAddressesTest {
             assertThat(addresses.members()).isEqualTo(both);
 
             registry.keepOnly(ONE.value());
-            needed.add(TWO); // its removal is under way
+            needed.add(TWO); // its removal is still in progress
             assertThat(addresses.members()).isEqualTo(both);
             assertThat(addresses.isRemoved(TWO)).isFalse();
 
