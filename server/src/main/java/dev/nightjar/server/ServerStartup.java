@@ -73,7 +73,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Creates the components of a server in dependency order, and closes them in reverse order if a step fails. Used once,
- * on the startup thread of {@link Lifecycle}.
+ * on the startup thread; see {@link Lifecycle}.
  */
 final class ServerStartup {
 

@@ -161,7 +161,7 @@ final class DataFileLifetimeTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void a_stopped_server_has_no_file_mapped_or_open(boolean abort) throws IOException, InterruptedException {
+    void stopped_server_has_no_file_mapped_or_open(boolean abort) throws IOException, InterruptedException {
         defragmentUnderStalledClients();
 
         if (abort) {
@@ -176,7 +176,7 @@ final class DataFileLifetimeTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"wal", "store"})
-    void a_failed_start_leaves_no_file_mapped_or_open(String damaged) throws IOException {
+    void failed_start_leaves_no_file_mapped_or_open(String damaged) throws IOException {
         write();
         compactAndDefragment(write());
         stop();

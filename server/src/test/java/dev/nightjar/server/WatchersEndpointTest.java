@@ -86,7 +86,7 @@ final class WatchersEndpointTest {
     }
 
     @Test
-    void a_watcher_is_listed_with_its_range_client_and_options() throws Exception {
+    void watcher_is_listed_with_its_range_client_and_options() throws Exception {
         try (NightjarServer server = start(Map.of("enable-pprof", "true"))) {
             ManagedChannel channel = connect(server);
             try {

@@ -93,9 +93,8 @@ final class ConfigReader {
             warnings.add(Notice.warning("--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8."));
         }
         if (flags.isSet(Flags.V2_DEPRECATION)) {
-            warnings.add(
-                    Notice.warning(
-                            "--v2-deprecation is deprecated and scheduled for removal in v3.8. The default value is enforced, ignoring user input."));
+            warnings.add(Notice.warning("--v2-deprecation is deprecated and scheduled for removal in v3.8. The default"
+                    + " value is enforced, ignoring user input."));
         }
         if (flags.get(Flags.DATA_DIR).isEmpty()) {
             Path dataDir = config.member().dataDir();

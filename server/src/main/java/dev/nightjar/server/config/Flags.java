@@ -53,11 +53,11 @@ final class Flags {
     static final Flag<String> NAME = define(MEMBER, "name", STRING, "default")
             .help("Human-readable name of this member, unique within the cluster.");
     static final Flag<String> DATA_DIR = define(MEMBER, "data-dir", STRING, "")
-            .help(
-                    "Path to the data directory. Defaults to the member name with the suffix .etcd, in the working directory.");
+            .help("Path to the data directory. Defaults to the member name with the suffix .etcd, in the working"
+                    + " directory.");
     static final Flag<String> WAL_DIR = define(MEMBER, "wal-dir", STRING, "")
-            .help(
-                    "Path to a dedicated directory for the Raft log, for example on a separate disk. If used, it must be set on every start. The log can be moved while the member is stopped.");
+            .help("Path to a dedicated directory for the Raft log, for example on a separate disk. If used, it"
+                    + " must be set on every start. The log can be moved while the member is stopped.");
     static final Flag<List<ServerUrl>> LISTEN_PEER_URLS = define(
                     MEMBER, "listen-peer-urls", URLS, "http://localhost:2380")
             .help("URLs to listen on for peer traffic.");
@@ -78,8 +78,8 @@ final class Flags {
                     CLUSTERING, "advertise-client-urls", URLS, "http://localhost:2379")
             .help("Client URLs to advertise. Required if --listen-client-urls is set.");
     static final Flag<String> INITIAL_CLUSTER = define(CLUSTERING, "initial-cluster", STRING, "")
-            .help(
-                    "Members to bootstrap the cluster with, as name=url,name=url. Repeat a name to give it several URLs. Defaults to this member alone, at --initial-advertise-peer-urls.");
+            .help("Members to bootstrap the cluster with, as name=url,name=url. Repeat a name to give it several"
+                    + " URLs. Defaults to this member alone, at --initial-advertise-peer-urls.");
     static final Flag<String> INITIAL_CLUSTER_STATE = define(
                     CLUSTERING, "initial-cluster-state", FlagType.choice("new", "existing"), "new")
             .help("'new' to bootstrap a cluster, 'existing' to join a running one. Ignored once the member has data.");
@@ -91,15 +91,15 @@ final class Flags {
     static final Flag<Long> MAX_LEARNERS = define(CLUSTERING, "max-learners", INT64, "1")
             .help("Maximum number of learners (non-voting members) in the cluster.");
     static final Flag<Boolean> FORCE_NEW_CLUSTER = define(CLUSTERING, "force-new-cluster", BOOL, "false")
-            .help(
-                    "Create a one-member cluster from this member's data, to recover from permanent quorum loss. The other members must never be restarted.");
+            .help("Create a one-member cluster from this member's data, to recover from permanent quorum loss."
+                    + " The other members must never be restarted.");
     static final Flag<Duration> CORRUPT_CHECK_TIME = define(CLUSTERING, "corrupt-check-time", DURATION, "0s")
-            .help(
-                    "Interval between full hash comparisons across members. 0 disables them. No effect in a one-member cluster.");
+            .help("Interval between full hash comparisons across members. 0 disables them. No effect in a"
+                    + " one-member cluster.");
     static final Flag<Duration> COMPACT_HASH_CHECK_TIME = define(
                     CLUSTERING, "compact-hash-check-time", DURATION, "1m0s")
-            .help(
-                    "Interval between comparisons of compaction hashes across members (feature gate CompactHashCheck). No effect in a one-member cluster.");
+            .help("Interval between comparisons of compaction hashes across members (feature gate"
+                    + " CompactHashCheck). No effect in a one-member cluster.");
     static final Flag<Duration> DOWNGRADE_CHECK_TIME = define(CLUSTERING, "downgrade-check-time", DURATION, "5s")
             .help("Interval between downgrade status checks. No effect in a one-member cluster.");
 
@@ -147,8 +147,8 @@ final class Flags {
             .fileKey("discovery-config.client.auth.password")
             .help("Password for --discovery-user.");
     static final Flag<String> DISCOVERY_SRV = define(DISCOVERY, "discovery-srv", STRING, "")
-            .help(
-                    "DNS domain whose SRV records list the initial members. Without --peer-trusted-ca-file, peer certificates must be valid for this domain instead of the host name.");
+            .help("DNS domain whose SRV records list the initial members. Without --peer-trusted-ca-file, peer"
+                    + " certificates must be valid for this domain instead of the host name.");
     static final Flag<String> DISCOVERY_SRV_NAME =
             define(DISCOVERY, "discovery-srv-name", STRING, "").help("Suffix of the service name in the SRV records.");
     static final Flag<String> DISCOVERY_FALLBACK = define(
@@ -159,8 +159,8 @@ final class Flags {
     static final Flag<Long> HEARTBEAT_INTERVAL = define(RAFT, "heartbeat-interval", UINT, "100")
             .help("Interval between leader heartbeats, in milliseconds.");
     static final Flag<Long> ELECTION_TIMEOUT = define(RAFT, "election-timeout", UINT, "1000")
-            .help(
-                    "Time without a heartbeat after which a follower starts an election, in milliseconds. Must be at least five heartbeat intervals and at most 50000.");
+            .help("Time without a heartbeat after which a follower starts an election, in milliseconds. Must be"
+                    + " at least five heartbeat intervals and at most 50000.");
     static final Flag<Boolean> INITIAL_ELECTION_TICK_ADVANCE = define(
                     RAFT, "initial-election-tick-advance", BOOL, "true")
             .help("No effect: members that start together always hold their first election without delay.");
@@ -182,17 +182,17 @@ final class Flags {
             .help("No effect: --raft-read-timeout also detects a peer that has stopped reading.");
 
     static final Flag<Long> QUOTA_BACKEND_BYTES = define(STORAGE, "quota-backend-bytes", INT64, "0")
-            .help(
-                    "Store size at which writes that add data are rejected. 0 means 2 GiB; a negative value disables the quota.");
+            .help("Store size at which writes that add data are rejected. 0 means 2 GiB; a negative value"
+                    + " disables the quota.");
     static final Flag<Boolean> UNSAFE_NO_FSYNC = define(STORAGE, "unsafe-no-fsync", BOOL, "false")
             .help("Acknowledge writes without fsync. A machine crash can then lose acknowledged writes.");
     static final Flag<Long> BOOTSTRAP_DEFRAG_THRESHOLD_MEGABYTES = define(
                     STORAGE, "bootstrap-defrag-threshold-megabytes", UINT, "0")
-            .help(
-                    "Defragment in the background after startup if at least this many megabytes can be freed. 0 disables this.");
+            .help("Defragment in the background after startup if at least this many megabytes can be freed. 0"
+                    + " disables this.");
     static final Flag<Duration> SCRUB_INTERVAL = define(STORAGE, "scrub-interval", DURATION, "1h0m0s")
-            .help(
-                    "Interval between background passes that verify all store checksums; the first starts one second after startup. 0 disables scrubbing; reads always verify checksums. Not an etcd flag.");
+            .help("Interval between background passes that verify all store checksums; the first starts one"
+                    + " second after startup. 0 disables scrubbing; reads always verify checksums. Not an etcd flag.");
     static final Flag<Duration> BACKEND_BATCH_INTERVAL = define(STORAGE, "backend-batch-interval", DURATION, "0s")
             .help("No effect: the store does not buffer applied writes.");
     static final Flag<Long> BACKEND_BATCH_LIMIT = define(STORAGE, "backend-batch-limit", INT64, "0")
@@ -205,8 +205,9 @@ final class Flags {
     static final Flag<String> AUTO_COMPACTION_MODE = define(COMPACTION, "auto-compaction-mode", STRING, "periodic")
             .help("Unit of --auto-compaction-retention: 'periodic' for time, 'revision' for revisions.");
     static final Flag<String> AUTO_COMPACTION_RETENTION = define(COMPACTION, "auto-compaction-retention", STRING, "0")
-            .help(
-                    "History to retain. In periodic mode, a duration or a number of hours; compaction runs hourly, or once per retention period if that is shorter. In revision mode, a number of revisions; compaction runs every five minutes. 0 disables automatic compaction.");
+            .help("History to retain. In periodic mode, a duration or a number of hours; compaction runs hourly,"
+                    + " or once per retention period if that is shorter. In revision mode, a number of revisions;"
+                    + " compaction runs every five minutes. 0 disables automatic compaction.");
     static final Flag<Long> COMPACTION_BATCH_LIMIT = define(COMPACTION, "compaction-batch-limit", INT64, "0")
             .help("Maximum number of records removed in one compaction batch. 0 means 1000.");
     static final Flag<Duration> COMPACTION_SLEEP_INTERVAL = define(
@@ -224,8 +225,8 @@ final class Flags {
             .help("Require a valid certificate from every client.");
     static final Flag<String> TRUSTED_CA_FILE = define(TLS, "trusted-ca-file", STRING, "")
             .fileKey("client-transport-security.trusted-ca-file")
-            .help(
-                    "CA bundle for verifying client certificates (PEM). If set, clients must present a certificate. If unset, --client-cert-auth uses the JVM's default trust store.");
+            .help("CA bundle for verifying client certificates (PEM). If set, clients must present a certificate."
+                    + " If unset, --client-cert-auth uses the JVM's default trust store.");
     static final Flag<String> CLIENT_CRL_FILE = define(TLS, "client-crl-file", STRING, "")
             .noFileKey()
             .help("Revocation list for client certificates (DER).");
@@ -234,8 +235,8 @@ final class Flags {
             .help("Comma-separated host names. If set, a client certificate must be valid for one of them.");
     static final Flag<Boolean> AUTO_TLS = define(TLS, "auto-tls", BOOL, "false")
             .fileKey("client-transport-security.auto-tls")
-            .help(
-                    "Generate a self-signed certificate for client connections if none is configured. It is stored under fixtures/client in the data directory.");
+            .help("Generate a self-signed certificate for client connections if none is configured. It is stored"
+                    + " under fixtures/client in the data directory.");
     static final Flag<String> CLIENT_CERT_FILE = define(TLS, "client-cert-file", STRING, "")
             .fileKey("client-transport-security.client-cert-file")
             .help("No effect: the server does not connect to its own client port.");
@@ -261,8 +262,8 @@ final class Flags {
             .help("Comma-separated common names. If set, a peer certificate must have one of them.");
     static final Flag<List<String>> PEER_CERT_ALLOWED_HOSTNAME = define(TLS, "peer-cert-allowed-hostname", LIST, "")
             .fileKey("peer-transport-security.allowed-hostname")
-            .help(
-                    "Comma-separated host names. If set, a peer certificate must be valid for one of them. Cannot be combined with --peer-cert-allowed-cn.");
+            .help("Comma-separated host names. If set, a peer certificate must be valid for one of them. Cannot"
+                    + " be combined with --peer-cert-allowed-cn.");
     static final Flag<Boolean> PEER_AUTO_TLS = define(TLS, "peer-auto-tls", BOOL, "false")
             .fileKey("peer-transport-security.auto-tls")
             .help("Like --auto-tls, for peer connections. The certificate is stored under fixtures/peer.");
@@ -279,8 +280,8 @@ final class Flags {
     static final Flag<Long> SELF_SIGNED_CERT_VALIDITY = define(TLS, "self-signed-cert-validity", UINT, "1")
             .help("Validity of certificates generated by --auto-tls and --peer-auto-tls, in years.");
     static final Flag<List<String>> CIPHER_SUITES = define(TLS, "cipher-suites", LIST, "")
-            .help(
-                    "Comma-separated TLS 1.2 cipher suites, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256. Defaults to those recommended for HTTP/2. TLS 1.3 suites are not configurable.");
+            .help("Comma-separated TLS 1.2 cipher suites, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256. Defaults"
+                    + " to those recommended for HTTP/2. TLS 1.3 suites are not configurable.");
     static final Flag<String> TLS_MIN_VERSION =
             define(TLS, "tls-min-version", STRING, "TLS1.2").help("Minimum TLS version: TLS1.2 or TLS1.3.");
     static final Flag<String> TLS_MAX_VERSION = define(TLS, "tls-max-version", STRING, "")
@@ -299,8 +300,8 @@ final class Flags {
     static final Flag<Boolean> ENABLE_GRPC_REFLECTION = define(HTTP, "enable-grpc-reflection", BOOL, "true")
             .help("Enable gRPC server reflection for tools such as grpcurl. Not an etcd flag.");
     static final Flag<Boolean> ENABLE_PPROF = define(HTTP, "enable-pprof", BOOL, "false")
-            .help(
-                    "Serve JVM profiles at /debug/pprof/ and watched keys, client addresses and watcher lag at /debug/watchers, on the client port and without authentication. Implied by --log-level=debug.");
+            .help("Serve JVM profiles at /debug/pprof/ and watched keys, client addresses and watcher lag at"
+                    + " /debug/watchers, on the client port and without authentication. Implied by --log-level=debug.");
 
     static final Flag<Long> MAX_REQUEST_BYTES =
             define(LIMITS, "max-request-bytes", UINT, "1572864").help("Maximum size of a client request, in bytes.");
@@ -309,12 +310,13 @@ final class Flags {
     static final Flag<Long> MAX_CONCURRENT_STREAMS = define(LIMITS, "max-concurrent-streams", UINT32, "4294967295")
             .help("Maximum number of concurrent streams per client connection.");
     static final Flag<Long> MAX_UNREAD_BYTES = define(LIMITS, "max-unread-bytes", UINT, "134217728")
-            .help(
-                    "Maximum memory for responses that clients have not read yet, across all connections; capped at one eighth of the maximum heap. Per-stream queues shrink as it fills; no events are dropped. Not an etcd flag.");
+            .help("Maximum memory for responses that clients have not read yet, across all connections; capped at"
+                    + " one eighth of the maximum heap. Per-stream queues shrink as it fills; no events are dropped."
+                    + " Not an etcd flag.");
     static final Flag<Duration> WATCH_PROGRESS_NOTIFY_INTERVAL = define(
                     LIMITS, "watch-progress-notify-interval", DURATION, "0s")
-            .help(
-                    "Interval between progress notifications for idle watchers that requested them. 0 means 10m; the minimum is 100ms.");
+            .help("Interval between progress notifications for idle watchers that requested them. 0 means 10m;"
+                    + " the minimum is 100ms.");
     static final Flag<Duration> GRPC_KEEPALIVE_MIN_TIME = define(LIMITS, "grpc-keepalive-min-time", DURATION, "5s")
             .help("Minimum interval between client pings. A client that pings more often is disconnected.");
     static final Flag<Duration> GRPC_KEEPALIVE_INTERVAL = define(LIMITS, "grpc-keepalive-interval", DURATION, "2h0m0s")
@@ -323,17 +325,21 @@ final class Flags {
             .help("Time to wait for a ping response before closing the connection. 0 disables server pings.");
     static final Flag<Duration> MAX_THROTTLE_DELAY = define(
                     LIMITS, "max-throttle-delay", DURATION, GoDuration.format(Throttle.DEFAULT_MAX_DELAY))
-            .help(
-                    "Maximum delay that the server inserts between slices of deferrable work (watch dispatch under load, watcher catch-up, compaction, snapshot transfer) while clients are writing. 0 disables throttling. Not an etcd flag.");
+            .help("Maximum delay that the server inserts between slices of deferrable work (watch dispatch under"
+                    + " load, watcher catch-up, compaction, snapshot transfer) while clients are writing. 0 disables"
+                    + " throttling. Not an etcd flag.");
 
     static final Flag<String> AUTH_TOKEN = define(AUTH, "auth-token", STRING, "simple")
-            .help(
-                    "Token type. 'simple' issues random tokens that the members store. 'jwt' issues signed tokens, for example jwt,sign-method=RS256,pub-key=path,priv-key=path,ttl=5m; all members need the same keys, which are reloaded on change. Signing methods: HS, RS, PS and ES with 256, 384 or 512, and EdDSA. For HS, priv-key is the secret. Without priv-key, tokens are verified but not issued.");
+            .help("Token type. 'simple' issues random tokens that the members store. 'jwt' issues signed tokens,"
+                    + " for example jwt,sign-method=RS256,pub-key=path,priv-key=path,ttl=5m; all members need the"
+                    + " same keys, which are reloaded on change. Signing methods: HS, RS, PS and ES with 256, 384 or"
+                    + " 512, and EdDSA. For HS, priv-key is the secret. Without priv-key, tokens are verified but not"
+                    + " issued.");
     static final Flag<Long> AUTH_TOKEN_TTL = define(AUTH, "auth-token-ttl", UINT, "300")
             .help("Idle time after which a simple token expires, in seconds. 0 means 300.");
     static final Flag<Long> BCRYPT_COST = define(AUTH, "bcrypt-cost", INT64, "10")
-            .help(
-                    "Bcrypt cost for password hashes, from 4 to 31; other values mean 10. Each increment doubles the time to authenticate.");
+            .help("Bcrypt cost for password hashes, from 4 to 31; other values mean 10. Each increment doubles"
+                    + " the time to authenticate.");
 
     static final Flag<String> LOGGER =
             define(LOGGING, "logger", STRING, "zap").help("Only 'zap' is accepted, as in etcd.");
@@ -342,8 +348,8 @@ final class Flags {
     static final Flag<String> LOG_FORMAT =
             define(LOGGING, "log-format", STRING, "json").help("Log format: json or console.");
     static final Flag<List<String>> LOG_OUTPUTS = define(LOGGING, "log-outputs", SORTED_SET, "default")
-            .help(
-                    "Comma-separated log targets: stderr, stdout or file paths; or systemd/journal alone. 'default' means stderr.");
+            .help("Comma-separated log targets: stderr, stdout or file paths; or systemd/journal alone. 'default'"
+                    + " means stderr.");
     static final Flag<Boolean> ENABLE_LOG_ROTATION = define(LOGGING, "enable-log-rotation", BOOL, "false")
             .help("Rotate the log file. Requires exactly one file in --log-outputs.");
     static final Flag<String> LOG_ROTATION_CONFIG_JSON = define(
@@ -351,8 +357,9 @@ final class Flags {
                     "log-rotation-config-json",
                     STRING,
                     "{\"maxsize\": 100, \"maxage\": 0, \"maxbackups\": 0, \"localtime\": false, \"compress\": false}")
-            .help(
-                    "Log rotation settings. maxsize: file size in megabytes. maxage and maxbackups: retention of rotated files in days and as a count, 0 for unlimited. localtime: use local time instead of UTC in file names. compress: compress rotated files.");
+            .help("Log rotation settings. maxsize: file size in megabytes. maxage and maxbackups: retention of"
+                    + " rotated files in days and as a count, 0 for unlimited. localtime: use local time instead of"
+                    + " UTC in file names. compress: compress rotated files.");
 
     static final Flag<String> METRICS = define(MONITORING, "metrics", STRING, "basic")
             .help("'basic', or 'extensive' to add gRPC latency histograms per method.");
@@ -381,8 +388,8 @@ final class Flags {
             .noFileKey()
             .help("Path to a YAML configuration file. If set, other flags and environment variables are ignored.");
     static final Flag<FeatureGates> FEATURE_GATES = define(PROCESS, "feature-gates", GATES, "")
-            .help(
-                    "etcd feature gates, such as InitialCorruptCheck=true,AllBeta=false. All of etcd's gates are accepted, but only InitialCorruptCheck and CompactHashCheck have an effect.");
+            .help("etcd feature gates, such as InitialCorruptCheck=true,AllBeta=false. All of etcd's gates are"
+                    + " accepted, but only InitialCorruptCheck and CompactHashCheck have an effect.");
     static final Flag<String> V2_DEPRECATION = define(
                     PROCESS,
                     "v2-deprecation",

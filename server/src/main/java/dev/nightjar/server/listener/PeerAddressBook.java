@@ -31,18 +31,18 @@ public final class PeerAddressBook implements AddressBook {
     private static final int MAX_ADVERTISED_MEMBERS = 100;
 
     private final List<Member> bootstrapMembers;
-    private final List<ServerUrl> own;
-    private final Map<MemberId, List<ServerUrl>> heard = new ConcurrentHashMap<>();
+    private final List<ServerUrl> ownUrls;
+    private final Map<MemberId, List<ServerUrl>> advertised = new ConcurrentHashMap<>();
     private volatile @Nullable MemberRegistry registry;
     private volatile @Nullable Handshake handshake;
     private volatile Predicate<MemberId> isStillNeeded = _ -> true;
 
     /**
      * @param bootstrapMembers the bootstrap list; empty for a member that already has data
-     * @param own the peer URLs that this member advertises
+     * @param ownUrls the peer URLs that this member advertises
      */
-    public PeerAddressBook(List<Member> bootstrapMembers, List<ServerUrl> own) {
-        this.own = List.copyOf(own);
+    public PeerAddressBook(List<Member> bootstrapMembers, List<ServerUrl> ownUrls) {
+        this.ownUrls = List.copyOf(ownUrls);
         this.bootstrapMembers = List.copyOf(bootstrapMembers);
     }
 
@@ -80,7 +80,7 @@ public final class PeerAddressBook implements AddressBook {
         if (isRemoved(member)) {
             return List.of();
         }
-        return Stream.of(members(), heard)
+        return Stream.of(members(), advertised)
                 .flatMap(source -> source.getOrDefault(member, List.of()).stream())
                 .distinct()
                 .toList();
@@ -88,15 +88,15 @@ public final class PeerAddressBook implements AddressBook {
 
     @Override
     public List<ServerUrl> own() {
-        return own;
+        return ownUrls;
     }
 
     @Override
     public void heard(MemberId member, List<ServerUrl> urls) {
         if (urls.isEmpty()) {
-            heard.remove(member);
-        } else if (heard.size() < MAX_ADVERTISED_MEMBERS || heard.containsKey(member)) {
-            heard.put(member, List.copyOf(urls));
+            advertised.remove(member);
+        } else if (advertised.size() < MAX_ADVERTISED_MEMBERS || advertised.containsKey(member)) {
+            advertised.put(member, List.copyOf(urls));
         }
     }
 
@@ -111,7 +111,7 @@ public final class PeerAddressBook implements AddressBook {
         return urls;
     }
 
-    /** Returns null for an invalid URL. As in etcd, {@code MemberUpdate} does not validate URLs. */
+    /** Returns null for an invalid URL. {@code MemberUpdate} accepts any string. */
     private static @Nullable ServerUrl parse(String text) {
         try {
             return ServerUrl.parse(text);

@@ -175,7 +175,7 @@ class MetricsTest {
     }
 
     @Test
-    void an_overlong_client_version_counts_as_unknown() {
+    void overlong_client_version_counts_as_unknown() {
         metrics.recordClientRequest(false, "9".repeat(60_000));
 
         assertThat(text())
