@@ -4,143 +4,157 @@
  */
 package dev.nightjar.core.apply;
 
+import static dev.nightjar.core.ProtoParser.parse;
+
 import com.google.protobuf.InvalidProtocolBufferException;
-import com.google.protobuf.MessageLite;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.AlarmType;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
-import dev.nightjar.api.etcdserverpb.DeleteRangeResponse;
 import dev.nightjar.api.etcdserverpb.DowngradeRequest;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.Member;
-import dev.nightjar.api.etcdserverpb.PutResponse;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.CommandCodec.Command;
 import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
+import dev.nightjar.core.auth.Access;
+import dev.nightjar.core.auth.AuthRegistry;
+import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.RequestPermissions;
 import dev.nightjar.core.cluster.AlarmRegistry;
 import dev.nightjar.core.cluster.ClusterVersion;
-import dev.nightjar.core.cluster.MemberRegistry;
+import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.LeaseTable;
+import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.FutureRevisionException;
-import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.core.mvcc.ResponseBudget.Reservation;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
-import dev.nightjar.core.mvcc.WriteTxn;
-import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
 import dev.nightjar.core.watch.WatchableStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Carries out what the log delivers. Owned by the apply thread: the only place where keys, members and alarms change.
+ * Applies committed log entries. This is the only place where replicated state changes. Confined to the apply thread.
  *
- * <p>A batch is any number of {@link #apply} calls and one {@link #commit}. The order inside commit is what every
- * promise to clients rests on: the batch is written to the store as one frame; its changes enter the ring that watchers
- * read; then the published revision moves, so that whoever sees revision N in a header can read all writes up to N and
- * will be told of them. Then the writers get their answers, and last the loops with watchers are woken.
+ * <p>A batch consists of any number of {@link #apply} calls and one {@link #commit}. The guarantees to clients depend
+ * on the order in which a batch becomes visible:
  *
- * <p>Next on a write's way: {@link MvccStore}, through {@link WriteTxn}; of its events: {@link WatchableStore}.
+ * <ol>
+ *   <li>it is written to the {@link MvccStore} as one frame;
+ *   <li>its changes are appended to the history of the {@link WatchableStore};
+ *   <li>the published revision advances, so a client that sees revision N can read and watch all writes up to N;
+ *   <li>the caller dispatches the results to the writers;
+ *   <li>the caller {@linkplain #wakeWatches wakes} the event loops that have watchers.
+ * </ol>
  */
 public final class Applier {
+
+    /** Receives the latency of each command. Called on the apply thread; must not block. */
+    public interface ApplyObserver {
+        ApplyObserver NONE = new ApplyObserver() {
+            @Override
+            public long nanoTime() {
+                return 0;
+            }
+
+            @Override
+            public void applied(CommandType type, byte[] body, Result result, long nanos) {}
+        };
+
+        /** Returns the time of the clock that commands are measured with. */
+        long nanoTime();
+
+        /** Called after a command has been applied or rejected. */
+        void applied(CommandType type, byte[] body, Result result, long nanos);
+    }
+
     private final MvccStore store;
     private final WatchableStore watches;
-    private final MemberRegistry members;
-    private final AlarmRegistry alarms;
     private final Registries registries;
-    private final Keys keys;
-    private final LeaseExecutor leases;
-    private final AuthExecutor auth;
+    private final AlarmRegistry alarms;
+    private final Lessor lessor;
+    private final KvApplier kv;
     private final OperationCounts counts = new OperationCounts();
-    private final EntryGrowth growth;
-    private final ResponseBudget answers;
+    private final ResponseBudget budget;
     private final ApplyObserver observer;
 
-    /** The greatest revision that the batch under way compacts, -1 if it compacts nothing. */
+    /** The highest revision compacted by the current batch, or -1. */
     private long compactingRevision = -1;
 
-    public Applier(MvccStore store, WatchableStore watches, Registries registries, ResponseBudget answers) {
-        this(store, watches, registries, answers, ApplyObserver.NONE);
+    public Applier(MvccStore store, WatchableStore watches, Registries registries, ResponseBudget budget) {
+        this(store, watches, registries, budget, ApplyObserver.NONE);
     }
 
     public Applier(
             MvccStore store,
             WatchableStore watches,
             Registries registries,
-            ResponseBudget answers,
+            ResponseBudget budget,
             ApplyObserver observer) {
-        this(store, watches, registries, answers, observer, EntryGrowth.LIMIT);
+        this(store, watches, registries, budget, observer, KvApplier.MAX_ENTRY_GROWTH_BYTES);
     }
 
-    /** @param growthLimit see {@link EntryGrowth} */
     Applier(
             MvccStore store,
             WatchableStore watches,
             Registries registries,
-            ResponseBudget answers,
+            ResponseBudget budget,
             ApplyObserver observer,
-            long growthLimit) {
-        this.answers = answers;
-        this.observer = observer;
+            long maxGrowthBytes) {
         this.store = store;
         this.watches = watches;
         this.registries = registries;
-        this.members = registries.members();
+        this.budget = budget;
+        this.observer = observer;
         this.alarms = registries.alarms();
-        this.growth = new EntryGrowth(growthLimit);
-        this.keys = new Keys(store, registries.lessor(), counts, growth);
-        this.leases = new LeaseExecutor(keys);
-        this.auth = new AuthExecutor(registries.auth(), store::currentRevision);
+        this.lessor = registries.lessor();
+        this.kv = new KvApplier(store, lessor, counts, maxGrowthBytes);
     }
 
     /**
-     * Carries out the commands of one log entry.
+     * Applies the commands of the log entry with the given index.
      *
-     * @param index the entry's
-     * @param results is given one result for each command, in order; who takes it gives back what it holds
-     * @throws IllegalStateException if the entry is not one that this version can have written
+     * @param results receives one result per command, in order, and must release their memory to the budget
+     * @throws IllegalStateException if this version cannot decode the entry
      */
     public void apply(long index, ByteBuffer entry, Consumer<Result> results) {
-        apply(index, entry, () -> new AnswerShare(answers), results);
+        apply(index, entry, budget::newReservation, results);
     }
 
-    /** Carries out the commands of one log entry whose results nobody waits for. */
+    /** Applies the commands of a log entry without building responses. */
     public void apply(long index, ByteBuffer entry) {
-        apply(index, entry, AnswerShare::unwanted, Result::drop);
+        apply(index, entry, () -> Reservation.DISCARDED, Result::drop);
     }
 
-    private void apply(long index, ByteBuffer entry, Supplier<AnswerShare> shares, Consumer<Result> results) {
+    private void apply(long index, ByteBuffer entry, Supplier<Reservation> reservations, Consumer<Result> results) {
         int count = CommandCodec.takeEntryHeader(entry);
-        growth.beginEntry();
-        long beginNanos = observer.nanoTime();
+        kv.beginEntry();
+        long startNanos = observer.nanoTime();
         for (int i = 0; i < count; i++) {
             Command command = CommandCodec.takeCommand(entry);
             try {
-                Result result = execute(index, command, shares.get());
+                Result result = dispatch(index, command, reservations.get());
                 long endNanos = observer.nanoTime();
-                observer.applied(command.type(), command.body(), result, endNanos - beginNanos);
-                beginNanos = endNanos;
+                observer.applied(command.type(), command.body(), result, endNanos - startNanos);
+                startNanos = endNanos;
                 results.accept(result);
             } catch (IOException e) {
-                throw new IllegalStateException(
-                        "the log holds a " + command.type() + " command that cannot be read", e);
+                throw new IllegalStateException("cannot decode " + command.type() + " command in the log", e);
             }
         }
     }
 
-    /** Ends the batch: everything applied so far becomes readable, and watchable with the next {@link #wakeWatches}. */
+    /** Ends the batch and makes its changes readable. Watchers see them after the next {@link #wakeWatches}. */
     public void commit(long appliedIndex, long appliedTerm) {
         watches.append(store.commit(appliedIndex, appliedTerm));
         if (compactingRevision >= 0) {
@@ -151,11 +165,10 @@ public final class Applier {
     }
 
     /**
-     * Replaces everything by a snapshot of a later state, as a batch would that brings it all at once. Watchers get
-     * what they lack from its history, as they do of a batch that is too large to be listed; those who need what it has
-     * compacted are told so.
+     * Replaces the state with a Raft snapshot. Watchers catch up from the snapshot's history, or are canceled if the
+     * revisions that they need are compacted in it.
      *
-     * @throws IOException if it is damaged or of no later state; nothing has changed then
+     * @throws IOException if the snapshot is corrupt or not newer; the state is then unchanged
      */
     public void install(Path snapshot) throws IOException {
         LeaseTable leases = new LeaseTable();
@@ -168,168 +181,88 @@ public final class Applier {
         store.publish();
     }
 
-    /**
-     * Has the loops look at what was committed. After the results are on their way, as whoever wrote waits for one
-     * answer while its watchers may be many.
-     */
+    /** Notifies the watch shards. Call this after dispatching the results, so that fan-out does not delay writers. */
     public void wakeWatches() {
         watches.wake();
     }
 
-    /** What the results hold. */
+    /** Returns the budget that results are charged to. */
     public ResponseBudget answers() {
-        return answers;
+        return budget;
     }
 
-    /** What was done so far. */
     public OperationCounts counts() {
         return counts;
     }
 
-    private Result execute(long index, Command command, AnswerShare share) throws IOException {
-        if (alarms.isRaised(AlarmType.CORRUPT) && changesKeys(command.type())) {
+    private Result dispatch(long index, Command command, Reservation reservation) throws IOException {
+        if (alarms.isRaised(AlarmType.CORRUPT) && isBlockedByCorruption(command.type())) {
             return new Result.Failed(ApiError.CORRUPT);
         }
         byte[] body = command.body();
-        RequestPermissions may = registries.permissions(command.caller());
+        RequestPermissions permissions = registries.permissions(command.caller());
         return switch (command.type()) {
-            case PUT -> put(PutCommand.parse(body), may, share);
-            case DELETE_RANGE -> delete(ProtoParser.parse(DeleteRangeRequest.parser(), body), may, share);
-            case TXN -> txn(ProtoParser.parse(TxnRequest.parser(), body), may, share);
-            case COMPACTION -> compact(ProtoParser.parse(CompactionRequest.parser(), body));
-            case MEMBER_SET -> setMember(body);
-            case MEMBER_CHANGE -> changeMembers(MemberChange.decode(body));
-            case ALARM ->
-                new Result.Alarms(
-                        store.currentRevision(), alarms.apply(ProtoParser.parse(AlarmRequest.parser(), body)));
-            case LEASE_GRANT ->
-                alarms.isRaised(AlarmType.NOSPACE)
-                        ? new Result.Failed(ApiError.NO_SPACE)
-                        : leases.grant(LeaseCommand.decode(body));
+            case PUT -> put(PutCommand.parse(body), permissions, reservation);
+            case DELETE_RANGE -> deleteRange(parse(DeleteRangeRequest.parser(), body), permissions, reservation);
+            case TXN -> txn(parse(TxnRequest.parser(), body), permissions, reservation);
+            case COMPACTION -> compact(parse(CompactionRequest.parser(), body).getRevision());
+            case LEASE_GRANT -> leaseGrant(LeaseCommand.decode(body));
             case LEASE_REVOKE ->
-                leases.revoke(
-                        ProtoParser.parse(LeaseRevokeRequest.parser(), body).getID(), may);
-            case LEASE_EXPIRE -> leases.expire(LeaseCommand.decode(body));
-            case LEASE_RENEW -> leases.renew(LeaseRenewals.decode(body));
-            case LEASE_CLOCK -> leases.clock(LeaseCommand.decode(body));
-            case AUTH -> auth.execute(command.caller(), body, index);
-            case DOWNGRADE -> downgrade(ProtoParser.parse(DowngradeRequest.parser(), body));
+                leaseRevoke(parse(LeaseRevokeRequest.parser(), body).getID(), permissions);
+            case LEASE_EXPIRE -> leaseExpire(LeaseCommand.decode(body));
+            case LEASE_RENEW -> leaseRenew(LeaseRenewals.decode(body));
+            case LEASE_CLOCK -> {
+                lessor.clock(LeaseCommand.decode(body).millis());
+                yield new Result.Leased(store.currentRevision(), 0);
+            }
+            case AUTH -> auth(command.caller(), body, index);
+            case ALARM -> new Result.Alarms(store.currentRevision(), alarms.apply(parse(AlarmRequest.parser(), body)));
+            case MEMBER_SET -> {
+                registries.members().set(parse(Member.parser(), body));
+                yield new Result.Ok(store.currentRevision());
+            }
+            case MEMBER_CHANGE -> changeMembers(MemberChange.decode(body));
+            case DOWNGRADE -> downgrade(parse(DowngradeRequest.parser(), body));
             case CLUSTER_VERSION -> {
                 registries.version().decide(new String(body, StandardCharsets.US_ASCII));
-                yield new Result.VersionSet(store.currentRevision());
+                yield new Result.Ok(store.currentRevision());
             }
         };
     }
 
-    /** What must not happen while members may differ; members and alarms can still be put right, and leases go on. */
-    private static boolean changesKeys(CommandType type) {
+    /** Keys are frozen while members may have diverged. Members and alarms can still be repaired and leases renewed. */
+    private static boolean isBlockedByCorruption(CommandType type) {
         return switch (type) {
             case PUT, DELETE_RANGE, TXN, COMPACTION, LEASE_GRANT, LEASE_REVOKE, LEASE_EXPIRE -> true;
             case MEMBER_SET, MEMBER_CHANGE, ALARM, LEASE_RENEW, LEASE_CLOCK, AUTH, DOWNGRADE, CLUSTER_VERSION -> false;
         };
     }
 
-    private Result put(PutCommand put, RequestPermissions may, AnswerShare share) {
+    private Result put(PutCommand put, RequestPermissions permissions, Reservation reservation) {
         if (alarms.isRaised(AlarmType.NOSPACE)) {
             return new Result.Failed(ApiError.NO_SPACE);
         }
-        ApiError denied = may.checkPut(put.key(), put.lease(), put.previous());
-        if (denied != null) {
-            return new Result.Failed(denied);
-        }
-        if (!keys.hasLease(put.lease())) {
-            return new Result.Failed(ApiError.LEASE_NOT_FOUND);
-        }
-        WriteTxn txn = store.begin();
-        try {
-            ByteBuffer value = put.value();
-            long lease = put.lease();
-            if (put.ignoreValue() || put.ignoreLease()) {
-                KvView current = txn.get(put.key());
-                if (current == null) {
-                    return new Result.Failed(ApiError.KEY_NOT_FOUND);
-                }
-                if (put.ignoreValue() && !growth.take(current.valueLength())) {
-                    return new Result.Failed(ApiError.REQUEST_TOO_LARGE);
-                }
-                value = put.ignoreValue() ? current.value() : value;
-                lease = put.ignoreLease() ? current.lease() : lease;
-            }
-            keys.put(txn, put.key(), value, lease);
-            return put.previous() ? putResult(txn, put.key(), share) : new Result.Put(txn.revision(), null);
-        } finally {
-            txn.end();
-        }
+        ApiError denied = permissions.checkPut(put.key(), put.lease(), put.previous());
+        return denied == null ? kv.put(put, reservation) : new Result.Failed(denied);
     }
 
-    private Result putResult(WriteTxn txn, byte[] key, AnswerShare share) {
-        KvView previous = txn.previous();
-        if (previous == null) {
-            return new Result.Put(txn.revision(), null);
-        }
-        return share.take(previous)
-                ? new Result.Put(txn.revision(), previous.toByteArray(false), share.bytes())
-                : deferred(
-                        txn,
-                        PutResponse.getDefaultInstance(),
-                        DeferredRead.only(
-                                RangeQuery.of(key).atRevision(txn.baseRevision()), DeferredRead.TAG_PUT_PREVIOUS),
-                        share);
+    private Result deleteRange(DeleteRangeRequest request, RequestPermissions permissions, Reservation reservation) {
+        ApiError denied = permissions.check(request);
+        return denied == null ? kv.deleteRange(request, reservation) : new Result.Failed(denied);
     }
 
-    private Result deferred(WriteTxn txn, MessageLite skeleton, DeferredRead read, AnswerShare share) {
-        return share.isWanted()
-                ? new Result.Deferred(
-                        txn.revision(), new LongAnswer(store.view(txn.baseRevision()), skeleton, List.of(read)), 0)
-                : new Result.Unanswered(txn.revision());
-    }
-
-    private Result delete(DeleteRangeRequest request, RequestPermissions may, AnswerShare share) {
-        ApiError denied = may.check(request);
-        if (denied != null) {
-            return new Result.Failed(denied);
-        }
-        WriteTxn txn = store.begin();
-        try {
-            byte[] key = request.getKey().toByteArray();
-            byte[] end = request.getRangeEnd().toByteArray();
-            if (!growth.take(txn.deleteBytes(key, end, growth.left()))) {
-                return new Result.Failed(ApiError.REQUEST_TOO_LARGE);
-            }
-            DeleteResult deleted = keys.delete(txn, key, end);
-            List<byte[]> previous = new ArrayList<>();
-            if (request.getPrevKv()) {
-                if (!share.take(deleted)) {
-                    return deferred(
-                            txn,
-                            DeleteRangeResponse.newBuilder()
-                                    .setDeleted(deleted.count())
-                                    .build(),
-                            DeferredRead.only(
-                                    RangeQuery.range(key, end).atRevision(txn.baseRevision()),
-                                    DeferredRead.TAG_DELETE_PREVIOUS),
-                            share);
-                }
-                deleted.forEach(gone -> previous.add(gone.previous().toByteArray(false)));
-            }
-            return new Result.Deleted(txn.revision(), deleted.count(), previous, share.bytes());
-        } finally {
-            txn.end();
-        }
-    }
-
-    private Result txn(TxnRequest request, RequestPermissions may, AnswerShare share) {
+    private Result txn(TxnRequest request, RequestPermissions permissions, Reservation reservation) {
         if (alarms.isRaised(AlarmType.NOSPACE) && RequestChecks.cost(request) > 0) {
             return new Result.Failed(ApiError.NO_SPACE);
         }
-        ApiError denied = may.check(request);
-        return denied == null ? TxnExecutor.execute(keys, request, share) : new Result.Failed(denied);
+        ApiError denied = permissions.check(request);
+        return denied == null ? kv.txn(request, reservation) : new Result.Failed(denied);
     }
 
-    private Result compact(CompactionRequest request) {
+    private Result compact(long revision) {
         try {
-            store.compact(request.getRevision());
-            compactingRevision = request.getRevision();
+            store.compact(revision);
+            compactingRevision = revision;
             return new Result.Compacted(store.currentRevision());
         } catch (RevisionCompactedException e) {
             return new Result.Failed(ApiError.COMPACTED);
@@ -338,40 +271,80 @@ public final class Applier {
         }
     }
 
-    private Result setMember(byte[] body) throws InvalidProtocolBufferException {
-        members.set(ProtoParser.parse(Member.parser(), body));
-        return new Result.MemberStored(store.currentRevision());
+    private Result leaseGrant(LeaseCommand command) {
+        if (alarms.isRaised(AlarmType.NOSPACE)) {
+            return new Result.Failed(ApiError.NO_SPACE);
+        }
+        if (lessor.find(command.id()) != null) {
+            return new Result.Failed(ApiError.LEASE_EXISTS);
+        }
+        lessor.grant(command.id(), command.ttlSeconds(), command.millis());
+        counts.leaseGranted();
+        return new Result.Leased(store.currentRevision(), command.ttlSeconds());
+    }
+
+    private Result leaseRevoke(long id, RequestPermissions permissions) {
+        ApiError denied = permissions.checkLease(Access.WRITE, id);
+        return denied == null ? removeLease(lessor.find(id)) : new Result.Failed(denied);
+    }
+
+    /** Has no effect if the lease was renewed or granted again after the leader proposed the expiry. */
+    private Result leaseExpire(LeaseCommand command) {
+        Lease lease = lessor.find(command.id());
+        return removeLease(lease != null && lease.recordedMillis() == command.millis() ? lease : null);
+    }
+
+    private Result removeLease(@Nullable Lease lease) {
+        if (lease == null) {
+            return new Result.Failed(ApiError.LEASE_NOT_FOUND);
+        }
+        if (!kv.deleteLeaseKeys(lease)) {
+            return new Result.Failed(ApiError.TOO_MANY_REQUESTS);
+        }
+        lessor.remove(lease);
+        counts.leaseRevoked();
+        return new Result.Leased(store.currentRevision(), 0);
+    }
+
+    private Result leaseRenew(LeaseRenewals renewals) {
+        long[] ttlSeconds = new long[renewals.leases().length];
+        for (int i = 0; i < ttlSeconds.length; i++) {
+            Lease lease = lessor.find(renewals.leases()[i]);
+            if (lease != null) {
+                lessor.recorded(lease, renewals.millis());
+                ttlSeconds[i] = lease.ttlSeconds();
+            }
+        }
+        return new Result.Renewed(ttlSeconds);
+    }
+
+    private Result auth(Caller caller, byte[] body, long index) throws InvalidProtocolBufferException {
+        AuthRegistry auth = registries.auth();
+        AuthChange change = AuthChange.of(body);
+        if (change == AuthChange.LOGIN) {
+            AuthChange.Login login = AuthChange.Login.decode(body);
+            String token = login.token(index);
+            ApiError error = auth.logIn(login.user(), token);
+            return error == null
+                    ? new Result.LoggedIn(store.currentRevision(), auth.view().revision(), token)
+                    : new Result.Failed(error);
+        }
+        ApiError denied = auth.view().checkRoot(caller);
+        return okOrFailed(denied == null ? change.applyTo(auth, body) : denied);
     }
 
     private Result changeMembers(MemberChange change) {
-        ApiError error = change.applyTo(members);
-        return error == null ? new Result.MembersChanged(members.all()) : new Result.Failed(error);
+        ApiError error = change.applyTo(registries.members());
+        return error == null ? new Result.MembersChanged(registries.members().all()) : new Result.Failed(error);
     }
 
     private Result downgrade(DowngradeRequest request) {
         ClusterVersion version = registries.version();
-        boolean begins = request.getAction() == DowngradeRequest.DowngradeAction.ENABLE;
-        ApiError error = begins ? version.lower(request.getVersion()) : version.restore();
-        return error == null ? new Result.VersionSet(store.currentRevision()) : new Result.Failed(error);
+        boolean enable = request.getAction() == DowngradeRequest.DowngradeAction.ENABLE;
+        return okOrFailed(enable ? version.lower(request.getVersion()) : version.restore());
     }
 
-    /** Is told how long each command took to carry out. Called on the apply thread, which it must not hold up. */
-    public interface ApplyObserver {
-        /** Nobody. */
-        ApplyObserver NONE = new ApplyObserver() {
-            @Override
-            public long nanoTime() {
-                return 0;
-            }
-
-            @Override
-            public void applied(CommandType type, byte[] body, Result result, long nanos) {}
-        };
-
-        /** Now, on the clock by which commands are measured. */
-        long nanoTime();
-
-        /** A command was carried out or refused; with what the log says of it, and what its sender will be answered. */
-        void applied(CommandType type, byte[] body, Result result, long nanos);
+    private Result okOrFailed(@Nullable ApiError error) {
+        return error == null ? new Result.Ok(store.currentRevision()) : new Result.Failed(error);
     }
 }

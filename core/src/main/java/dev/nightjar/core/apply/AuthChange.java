@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.apply;
 
+import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import dev.nightjar.api.etcdserverpb.AuthDisableRequest;
@@ -17,19 +18,26 @@ import dev.nightjar.api.etcdserverpb.AuthUserChangePasswordRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserDeleteRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserRevokeRoleRequest;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
+import dev.nightjar.core.auth.AuthRegistry;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
-/** What an auth command does; the body of the command is the number, one byte, and what is said here. */
+/**
+ * The kind of an auth command. The command's body is the kind's number (one byte) followed by the client's request.
+ * Numbers start at 1 and follow declaration order.
+ */
 public enum AuthChange {
     ENABLE(1, "AuthEnable", AuthEnableRequest.parser()),
     DISABLE(2, "AuthDisable", AuthDisableRequest.parser()),
-    /** {@link Login}; the password was right. */
+    /** Carries a {@link Login} instead of the request; the password has been verified. */
     LOGIN(3, "Authenticate", null),
-    /** With a hash in place of the password. */
+    /** The request carries a hash instead of the password. */
     USER_ADD(4, "AuthUserAdd", AuthUserAddRequest.parser()),
     USER_DELETE(5, "AuthUserDelete", AuthUserDeleteRequest.parser()),
-    /** With a hash in place of the password. */
+    /** The request carries a hash instead of the password. */
     USER_CHANGE_PASSWORD(6, "AuthUserChangePassword", AuthUserChangePasswordRequest.parser()),
     USER_GRANT_ROLE(7, "AuthUserGrantRole", AuthUserGrantRoleRequest.parser()),
     USER_REVOKE_ROLE(8, "AuthUserRevokeRole", AuthUserRevokeRoleRequest.parser()),
@@ -50,20 +58,20 @@ public enum AuthChange {
         this.requests = requests;
     }
 
-    /** The name in metrics. */
+    /** Returns the label used in metrics. */
     public String label() {
         return label;
     }
 
-    /** Reads the client's request; what it does not take must not get into the log. */
+    /** Returns the parser of the client's request. A request that it rejects must not enter the log. */
     public Parser<? extends Message> requests() {
         if (requests == null) {
-            throw new IllegalStateException("no client asks for this as it is: " + this);
+            throw new IllegalStateException(this + " does not carry a client request");
         }
         return requests;
     }
 
-    /** The command's body. */
+    /** Returns the body of the command. */
     public byte[] encode(byte[] request) {
         byte[] body = new byte[1 + request.length];
         body[0] = (byte) number;
@@ -73,30 +81,57 @@ public enum AuthChange {
 
     static AuthChange of(byte[] body) {
         if (body.length == 0 || body[0] < 1 || body[0] > ALL.length) {
-            throw new IllegalStateException("the log holds a change of users that this version does not know");
+            throw new IllegalStateException("unknown auth command in the log");
         }
         return ALL[body[0] - 1];
     }
 
+    /** Decodes the request in a command body. */
+    Message parse(byte[] body) throws InvalidProtocolBufferException {
+        return ProtoParser.parse(requests(), ByteBuffer.wrap(body, 1, body.length - 1));
+    }
+
+    /** Applies a command other than {@link #LOGIN}. Returns null on success. */
+    @Nullable
+    ApiError applyTo(AuthRegistry auth, byte[] body) throws InvalidProtocolBufferException {
+        return switch (parse(body)) {
+            case AuthEnableRequest _ -> auth.enable();
+            case AuthDisableRequest _ -> {
+                auth.disable();
+                yield null;
+            }
+            case AuthUserAddRequest request -> auth.addUser(request);
+            case AuthUserDeleteRequest request -> auth.deleteUser(request.getName());
+            case AuthUserChangePasswordRequest request -> auth.changePassword(request);
+            case AuthUserGrantRoleRequest request -> auth.grantRole(request.getUser(), request.getRole());
+            case AuthUserRevokeRoleRequest request -> auth.revokeRole(request.getName(), request.getRole());
+            case AuthRoleAddRequest request -> auth.addRole(request.getName());
+            case AuthRoleDeleteRequest request -> auth.deleteRole(request.getRole());
+            case AuthRoleGrantPermissionRequest request -> auth.grantPermission(request);
+            case AuthRoleRevokePermissionRequest request -> auth.revokePermission(request);
+            default -> throw new IllegalStateException("unhandled auth command " + this);
+        };
+    }
+
     /**
-     * A user whose password was right.
+     * A user whose password has been verified.
      *
-     * @param tokenPrefix letters that make the token one that nobody can guess; empty if members need not know it
+     * @param tokenPrefix random letters that make the token unguessable; empty if members do not store the token
      */
     public record Login(String tokenPrefix, String user) {
 
-        /** The request of {@link AuthChange#LOGIN}. */
+        /** Returns the payload of {@link AuthChange#LOGIN}. */
         public byte[] encode() {
             return (tokenPrefix + "." + user).getBytes(StandardCharsets.UTF_8);
         }
 
-        static Login decode(byte[] body, int offset) {
-            String text = new String(body, offset, body.length - offset, StandardCharsets.UTF_8);
+        static Login decode(byte[] body) {
+            String text = new String(body, 1, body.length - 1, StandardCharsets.UTF_8);
             int dot = text.indexOf('.');
             return new Login(text.substring(0, dot), text.substring(dot + 1));
         }
 
-        /** The token that all members know then; {@code index} is the command's in the log. */
+        /** Returns the token that all members store, given the log index of the command. */
         String token(long index) {
             return tokenPrefix.isEmpty() ? "" : tokenPrefix + "." + index;
         }

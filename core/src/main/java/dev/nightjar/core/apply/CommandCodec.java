@@ -4,58 +4,68 @@
  */
 package dev.nightjar.core.apply;
 
+import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.api.etcdserverpb.DowngradeRequest;
+import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
+import dev.nightjar.api.etcdserverpb.Member;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
+import dev.nightjar.core.apply.CommandCodec.Command;
+import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.auth.Caller;
+import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.function.ObjIntConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The form of one log entry: a batch of commands.
+ * Encodes and decodes log entries, each of which is a batch of commands.
  *
  * <pre>
  *   entry   = format (1 byte, 2) | member (8) | number (8) | count (4) | command × count
- *   command = type (1) | caller | length (4) | body (the client's own request bytes)
+ *   command = type (1) | caller | length (4) | body
  *   caller  = auth revision (8) | length (4) | user name; absent unless the highest bit of the type is set
  * </pre>
  *
- * <p>Numbers are big-endian; member and number are those of the {@link EntryOrigin}, which entries of format 1 do not
- * have. Stateless.
+ * <p>Numbers are big-endian. Member and number are the {@link EntryOrigin}, which entries of format 1 lack.
+ * {@link CommandType} describes the bodies.
  */
 public final class CommandCodec {
     private static final byte FORMAT = 2;
 
     private static final byte FORMAT_WITHOUT_ORIGIN = 1;
 
-    /** Bytes of an entry besides its commands. */
     public static final int ENTRY_HEADER_BYTES = 21;
 
-    /** In the byte of a command's type: who sent it follows. */
+    /** Set in the type byte if a caller follows. */
     private static final int HAS_CALLER = 0x80;
 
-    /** Bytes of a command that nobody sent, besides its body. */
+    /** Size of a command without caller and body. */
     public static final int COMMAND_HEADER_BYTES = 5;
 
     private CommandCodec() {}
 
-    /** Writes the head of an entry. */
     public static void putEntryHeader(ByteBuffer out, EntryOrigin origin, int commandCount) {
         out.put(FORMAT).putLong(origin.member()).putLong(origin.number()).putInt(commandCount);
     }
 
-    /** Reads who has made an entry, and leaves its position as it is. */
+    /** Returns the origin of an entry without changing its position. */
     public static EntryOrigin originOf(ByteBuffer entry) {
         ByteBuffer in = entry.duplicate();
         return takeFormat(in) == FORMAT ? new EntryOrigin(in.getLong(), in.getLong()) : EntryOrigin.NONE;
     }
 
-    /** Bytes of a command. */
+    /** Returns the encoded size of a command. */
     public static int bytes(Caller caller, byte[] body) {
         int name = isAnonymous(caller) ? 0 : Long.BYTES + Integer.BYTES + name(caller).length;
         return COMMAND_HEADER_BYTES + name + body.length;
     }
 
-    /** Writes one command: its type, who sent it unless that is nobody, and the length of the body and the body. */
     public static void putCommand(ByteBuffer out, CommandType type, Caller caller, byte[] body) {
         if (isAnonymous(caller)) {
             out.put((byte) type.number());
@@ -75,7 +85,7 @@ public final class CommandCodec {
         return caller.user().getBytes(StandardCharsets.UTF_8);
     }
 
-    /** Reads the head of an entry and returns the number of its commands. */
+    /** Reads the header of an entry and returns the number of commands. */
     static int takeEntryHeader(ByteBuffer in) {
         if (takeFormat(in) == FORMAT) {
             in.position(in.position() + 2 * Long.BYTES);
@@ -92,10 +102,8 @@ public final class CommandCodec {
         return format;
     }
 
-    /** One command as the log has it. */
     record Command(CommandType type, Caller caller, byte[] body) {}
 
-    /** Reads the next command. */
     static Command takeCommand(ByteBuffer in) {
         int first = in.get() & 0xff;
         CommandType type = CommandType.of(first & ~HAS_CALLER);
@@ -129,40 +137,82 @@ public final class CommandCodec {
     private static int takeLength(ByteBuffer in) {
         int length = in.getInt();
         if (length < 0 || length > in.remaining()) {
-            throw new IllegalStateException("a command of impossible length " + length);
+            throw new IllegalStateException("invalid command length " + length);
         }
         return length;
     }
 
     /**
-     * Sees that this version can read an entry that another member has made, and leaves its position as it is. Once in
-     * the log, one that cannot be read stops every member for good.
+     * Validates an entry forwarded by another member, without changing its position. An entry that cannot be applied
+     * would stop every member permanently once it is in the log. Configurable limits are not checked, because the
+     * member that admitted the entry may have different ones.
      *
-     * @throws IllegalStateException if it cannot be read
+     * @throws IllegalStateException if a command cannot be decoded or fails {@link RequestChecks}
      */
     public static void check(ByteBuffer entry) {
         ByteBuffer in = entry.duplicate();
         try {
             int count = takeEntryHeader(in);
             for (int i = 0; i < count; i++) {
-                CommandChecks.check(takeCommand(in));
+                Command command = takeCommand(in);
+                try {
+                    var _ = decode(command.type, command.body);
+                } catch (IOException | RuntimeException e) {
+                    throw new IllegalStateException("invalid " + command.type + " command: " + e.getMessage(), e);
+                }
             }
             if (count < 1 || in.hasRemaining()) {
-                throw new IllegalStateException("an entry that is longer than its " + count + " commands");
+                throw new IllegalStateException("entry length does not match its " + count + " commands");
             }
         } catch (BufferUnderflowException e) {
-            throw new IllegalStateException("an entry that ends too early", e);
+            throw new IllegalStateException("truncated entry", e);
         }
     }
 
+    private static Object decode(CommandType type, byte[] body) throws IOException {
+        return switch (type) {
+            case PUT -> {
+                PutCommand put = PutCommand.parse(body);
+                yield valid(put, put.check());
+            }
+            case DELETE_RANGE -> {
+                DeleteRangeRequest delete = ProtoParser.parse(DeleteRangeRequest.parser(), body);
+                yield valid(delete, RequestChecks.check(delete));
+            }
+            case TXN -> {
+                TxnRequest txn = ProtoParser.parse(TxnRequest.parser(), body);
+                yield valid(txn, RequestChecks.check(txn, Integer.MAX_VALUE));
+            }
+            case COMPACTION -> ProtoParser.parse(CompactionRequest.parser(), body);
+            case MEMBER_SET -> ProtoParser.parse(Member.parser(), body);
+            case MEMBER_CHANGE -> MemberChange.decode(body);
+            case ALARM -> ProtoParser.parse(AlarmRequest.parser(), body);
+            case LEASE_GRANT, LEASE_EXPIRE, LEASE_CLOCK -> LeaseCommand.decode(body);
+            case LEASE_REVOKE -> ProtoParser.parse(LeaseRevokeRequest.parser(), body);
+            case LEASE_RENEW -> LeaseRenewals.decode(body);
+            case AUTH -> {
+                AuthChange change = AuthChange.of(body);
+                yield change == AuthChange.LOGIN ? AuthChange.Login.decode(body) : change.parse(body);
+            }
+            case DOWNGRADE -> ProtoParser.parse(DowngradeRequest.parser(), body);
+            case CLUSTER_VERSION -> throw new IllegalArgumentException("only the leader proposes it");
+        };
+    }
+
+    private static Object valid(Object request, @Nullable ApiError error) {
+        if (error != null) {
+            throw new IllegalArgumentException(error.toString());
+        }
+        return request;
+    }
+
     /**
-     * Who has made a log entry. By that a member knows its own entries when the log hands them over, whoever leads.
+     * Identifies a log entry, so that a member recognizes its own proposals at apply time, whichever member leads.
      *
-     * @param member the member's id
-     * @param number that of no other entry of this member
+     * @param number unique among the entries of that member
      */
     public record EntryOrigin(long member, long number) {
-        /** Of entries that nobody waits for. */
+        /** The origin of entries whose results no member waits for. */
         public static final EntryOrigin NONE = new EntryOrigin(0, 0);
     }
 }

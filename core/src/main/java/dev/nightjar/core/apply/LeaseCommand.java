@@ -9,16 +9,16 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 
 /**
- * What a member says of a lease in the log.
+ * The body of a command that grants or expires a lease, or advances the lease clock.
  *
- * @param id the lease, 0 for a command that is about the time alone
- * @param ttlSeconds what a renewal gives; only for a new lease
+ * @param id the lease ID, or 0 in a clock command
+ * @param ttlSeconds set only in a grant
  * @param millis {@link Lessor#NO_TIME} until the leader stamps the command, see {@link LeaseTimestamps}; in an expiry,
  *     the recorded timestamp that the lease must still have
  */
 public record LeaseCommand(long id, long ttlSeconds, long millis) {
 
-    /** The command's body. */
+    /** Returns the body of the command. */
     public byte[] encode() {
         return ByteBuffer.allocate(3 * Long.BYTES)
                 .putLong(id)
@@ -33,20 +33,18 @@ public record LeaseCommand(long id, long ttlSeconds, long millis) {
     }
 
     /**
-     * What a member says in the log of leases that were renewed with it.
+     * The body of a command that renews leases. With a single lease it is encoded like a {@link LeaseCommand}.
      *
      * <pre>
      *   lease (8 bytes) | 0 (8) | time on the lease clock (8) | further leases (8 each)
      * </pre>
      *
-     * With one lease that is a {@link LeaseCommand}.
-     *
-     * @param leases one or more
+     * @param leases at least one ID
      * @param millis {@link Lessor#NO_TIME} until the leader stamps the command, see {@link LeaseTimestamps}
      */
     public record LeaseRenewals(long[] leases, long millis) {
 
-        /** The command's body. */
+        /** Returns the body of the command. */
         public byte[] encode() {
             ByteBuffer out = ByteBuffer.allocate((2 + leases.length) * Long.BYTES);
             out.putLong(leases[0]).putLong(0).putLong(millis);

@@ -13,23 +13,23 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the log says of a member that comes, changes or goes.
+ * The body of a membership change command.
  *
- * @param member its id, and what else the kind of change needs
- * @param mostLearners that there may be; in the log, as all members have to decide alike, whatever their settings
+ * @param member the ID, and the other fields that the kind of change needs
+ * @param mostLearners the learner limit; it is logged so that members with different settings decide alike
  */
 public record MemberChange(Kind kind, Member member, long mostLearners) {
     private static final int HEADER_BYTES = 1 + Long.BYTES;
 
-    /** The numbers are part of the log's format. */
+    /** The numbers are part of the log format; they start at 1 and follow declaration order. */
     public enum Kind {
-        /** With its peer URLs, and whether it is a learner. */
+        /** Uses the member's peer URLs and learner flag. */
         ADD(1),
         REMOVE(2),
-        /** With its new peer URLs. */
+        /** Uses the member's peer URLs. */
         UPDATE(3),
         PROMOTE(4),
-        /** All others are lost. */
+        /** Removes all other members, for {@code --force-new-cluster}. */
         KEEP_ONLY(5);
 
         private final int number;
@@ -39,20 +39,14 @@ public record MemberChange(Kind kind, Member member, long mostLearners) {
         }
 
         private static Kind of(int number) {
-            return switch (number) {
-                case 1 -> ADD;
-                case 2 -> REMOVE;
-                case 3 -> UPDATE;
-                case 4 -> PROMOTE;
-                case 5 -> KEEP_ONLY;
-                default ->
-                    throw new IllegalStateException(
-                            "the log holds a change of members that this version does not know: " + number);
-            };
+            if (number < 1 || number > values().length) {
+                throw new IllegalStateException("unknown membership change " + number + " in the log");
+            }
+            return values()[number - 1];
         }
     }
 
-    /** The command's body. */
+    /** Returns the body of the command. */
     public byte[] encode() {
         return ByteBuffer.allocate(HEADER_BYTES + member.getSerializedSize())
                 .put((byte) kind.number)
@@ -68,7 +62,7 @@ public record MemberChange(Kind kind, Member member, long mostLearners) {
         return new MemberChange(kind, ProtoParser.parse(Member.parser(), in), mostLearners);
     }
 
-    /** Carries it out, or says what speaks against it. */
+    /** Applies the change. Returns null on success. */
     @Nullable
     ApiError applyTo(MemberRegistry members) {
         return switch (kind) {

@@ -6,7 +6,7 @@ package dev.nightjar.core.apply;
 
 import java.util.concurrent.atomic.LongAdder;
 
-/** How often what was done, for metrics. Counted by the apply thread and by readers; any thread may ask. */
+/** Operation counters for metrics. Thread-safe. */
 public final class OperationCounts {
     private final LongAdder ranges = new LongAdder();
     private final LongAdder puts = new LongAdder();
@@ -16,33 +16,31 @@ public final class OperationCounts {
     private final LongAdder leasesGranted = new LongAdder();
     private final LongAdder leasesRevoked = new LongAdder();
 
-    /** A range was read. */
     public void range() {
         ranges.increment();
     }
 
-    /** A key was written, with {@code bytes} of key and value. */
+    /** Counts a put with the given size of key and value. */
     void put(long bytes) {
         puts.increment();
         putBytes.add(bytes);
     }
 
-    /** A range was deleted, whatever number of keys it held. */
+    /** Counts a delete operation, however many keys it covers. */
     void delete() {
         deletes.increment();
     }
 
-    /** A transaction of several operations was carried out. */
+    /** Counts a transaction with more than one operation. */
     void txn() {
         txns.increment();
     }
 
-    /** A lease was made. */
     void leaseGranted() {
         leasesGranted.increment();
     }
 
-    /** A lease was ended, by a client or by time. */
+    /** Counts a revoked or expired lease. */
     void leaseRevoked() {
         leasesRevoked.increment();
     }
@@ -71,7 +69,7 @@ public final class OperationCounts {
         return txns.sum();
     }
 
-    /** Bytes of keys and values written since the start. */
+    /** Returns the total size of the keys and values put since startup. */
     public long putBytes() {
         return putBytes.sum();
     }

@@ -12,11 +12,11 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A PutRequest, decoded by hand: the hottest write should not build protobuf objects.
+ * A PutRequest, decoded by hand so that the most frequent write allocates no protobuf objects.
  *
  * @param key may be empty only before {@link #check}
- * @param value view of the request's bytes
- * @param hasUnknownFields whether the request's bytes contain fields that were skipped
+ * @param value a view of the request's bytes
+ * @param hasUnknownFields whether the request contains fields that were skipped
  */
 public record PutCommand(
         byte[] key,
@@ -28,7 +28,7 @@ public record PutCommand(
         boolean hasUnknownFields) {
     private static final byte[] NO_BYTES = {};
 
-    /** Decodes the bytes of a PutRequest; {@code value} goes on referring to them. */
+    /** Decodes a PutRequest without copying its value. */
     public static PutCommand parse(byte[] request) throws IOException {
         CodedInputStream in = CodedInputStream.newInstance(request);
         byte[] key = NO_BYTES;
@@ -68,7 +68,7 @@ public record PutCommand(
         return ByteBuffer.wrap(request, start, length).slice();
     }
 
-    /** What can be said of the request without looking at the state; null if it is well formed. */
+    /** Returns null if the request is valid; see {@link RequestChecks}. */
     public @Nullable ApiError check() {
         if (key.length == 0) {
             return ApiError.EMPTY_KEY;

@@ -8,11 +8,11 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.core.mvcc.RangeQuery;
 
-/** Requests of the API as queries of the store. Stateless. */
+/** Converts API requests to store queries. */
 public final class RangeQueries {
     private RangeQueries() {}
 
-    /** The query of a checked request. */
+    /** Returns the query for a validated request. */
     public static RangeQuery of(RangeRequest request) {
         return new RangeQuery(
                 request.getKey().toByteArray(),
@@ -34,7 +34,7 @@ public final class RangeQueries {
         return filter.equals(RangeQuery.RevisionFilter.NONE) ? RangeQuery.RevisionFilter.NONE : filter;
     }
 
-    /** All keys of a range as it stands. */
+    /** Returns a query for all keys of a range at the current revision. */
     static RangeQuery all(ByteString key, ByteString end) {
         return RangeQuery.range(key.toByteArray(), end.toByteArray());
     }

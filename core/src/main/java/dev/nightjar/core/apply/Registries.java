@@ -19,15 +19,15 @@ import dev.nightjar.core.mvcc.MvccStore;
 import java.util.Collections;
 import java.util.NavigableSet;
 
-/** The replicated state beside the keys. */
+/** The replicated state other than keys. */
 public record Registries(
         MemberRegistry members, AlarmRegistry alarms, ClusterVersion version, Lessor lessor, AuthRegistry auth) {
 
     /**
-     * Reads what the store holds.
+     * Loads the state from the store.
      *
-     * @param leases that the store was opened with
-     * @param logins is told whose tokens are good
+     * @param leases the table that the store was opened with
+     * @param logins notified when tokens become valid or invalid
      */
     public Registries(MvccStore store, LeaseTable leases, LoginObserver logins) {
         this(
@@ -39,10 +39,8 @@ public record Registries(
     }
 
     /**
-     * Reads everything again, after the store was replaced by a snapshot. Users and roles come last, so that their
-     * rights hold when keys and leases are there.
-     *
-     * @param leases that the store now keeps
+     * Reloads the state after a snapshot was installed. Auth comes last, so that the keys and leases exist by the time
+     * the new permissions take effect.
      */
     void reload(LeaseTable leases) {
         lessor.reload(leases);
@@ -52,12 +50,12 @@ public record Registries(
         auth.reload();
     }
 
-    /** What a caller may do now. */
+    /** Returns the caller's current permissions. */
     public RequestPermissions permissions(Caller caller) {
         return permissions(auth.view(), caller);
     }
 
-    /** What a caller may do according to the view in which it was authenticated. */
+    /** Returns the caller's permissions in the view that it was authenticated with. */
     public RequestPermissions permissions(AuthView view, Caller caller) {
         return new RequestPermissions(view, caller, this::keysOf);
     }

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.core.apply;
 
-import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import dev.nightjar.api.etcdserverpb.AuthRoleAddRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
@@ -15,10 +14,16 @@ import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.core.mvcc.ReadView.ChangedKeys;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.NavigableSet;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/** What can be said of a request without looking at the state. Pure functions; null means well formed. */
+/** Request validation that does not depend on the state. Each check returns null for a valid request. */
 public final class RequestChecks {
     /** User and role names are keys in a backup, and bbolt does not write longer keys. */
     static final int MAX_NAME_BYTES = 32_768;
@@ -36,7 +41,6 @@ public final class RequestChecks {
         };
     }
 
-    /** Checks a RangeRequest. */
     public static @Nullable ApiError check(RangeRequest request) {
         if (request.getKey().isEmpty()) {
             return ApiError.EMPTY_KEY;
@@ -48,7 +52,7 @@ public final class RequestChecks {
         return null;
     }
 
-    /** Checks a RangeRequest whose answer is to be streamed: that can only be in the order of keys. */
+    /** Checks a RangeStream request, which supports neither custom sorting nor revision filters. */
     public static @Nullable ApiError checkStream(RangeRequest request) {
         ApiError error = check(request);
         if (error != null) {
@@ -74,13 +78,9 @@ public final class RequestChecks {
         if (request.getIgnoreValue() && !request.getValue().isEmpty()) {
             return ApiError.VALUE_PROVIDED;
         }
-        if (request.getIgnoreLease() && request.getLease() != 0) {
-            return ApiError.LEASE_PROVIDED;
-        }
-        return null;
+        return request.getIgnoreLease() && request.getLease() != 0 ? ApiError.LEASE_PROVIDED : null;
     }
 
-    /** Checks a DeleteRangeRequest. */
     public static @Nullable ApiError check(DeleteRangeRequest request) {
         return request.getKey().isEmpty() ? ApiError.EMPTY_KEY : null;
     }
@@ -88,7 +88,7 @@ public final class RequestChecks {
     /** Checks a TxnRequest; {@code maxOps} limits each of its lists. */
     public static @Nullable ApiError check(TxnRequest request, int maxOps) {
         ApiError error = checkShape(request, maxOps);
-        return error != null ? error : DuplicateKeys.check(request);
+        return error != null ? error : checkDuplicateKeys(request);
     }
 
     private static @Nullable ApiError checkShape(TxnRequest request, int maxOps) {
@@ -121,15 +121,15 @@ public final class RequestChecks {
         return null;
     }
 
-    /** Whether the transaction only reads and so need not pass through the log. */
+    /** Returns whether the transaction only reads, and can therefore bypass the log. */
     public static boolean isReadOnly(TxnRequest request) {
         return request.getSuccessList().stream().allMatch(RequestOp::hasRequestRange)
                 && request.getFailureList().stream().allMatch(RequestOp::hasRequestRange);
     }
 
     /**
-     * Whether every read of a read-only transaction may be answered from local state. One without any read but with
-     * compares is not: its outcome is a read as well.
+     * Returns whether a read-only transaction can be served from local state. One that has only compares cannot,
+     * because its outcome is a read too.
      */
     public static boolean isSerializable(TxnRequest request) {
         return request.getSuccessCount() + request.getFailureCount() > 0
@@ -139,12 +139,12 @@ public final class RequestChecks {
                         .allMatch(op -> op.getRequestRange().getSerializable());
     }
 
-    /** Bytes that a put is counted as against the storage quota. */
+    /** Returns the bytes that a put is charged against the storage quota. */
     public static long putCost(int keyBytes, int valueBytes) {
         return 256L + keyBytes + valueBytes;
     }
 
-    /** Bytes that a transaction is counted as against the storage quota: those of its dearer branch. */
+    /** Returns the bytes that a transaction is charged against the storage quota: those of its larger branch. */
     public static long cost(TxnRequest request) {
         return Math.max(cost(request.getSuccessList()), cost(request.getFailureList()));
     }
@@ -153,12 +153,97 @@ public final class RequestChecks {
         long sum = 0;
         for (RequestOp op : ops) {
             if (op.hasRequestPut()) {
-                ByteString key = op.getRequestPut().getKey();
-                sum += putCost(key.size(), op.getRequestPut().getValue().size());
+                PutRequest put = op.getRequestPut();
+                sum += putCost(put.getKey().size(), put.getValue().size());
             } else if (op.hasRequestTxn()) {
                 sum += cost(op.getRequestTxn());
             }
         }
         return sum;
+    }
+
+    /**
+     * Rejects a transaction that would change a key twice in one revision, like etcd's {@code checkIntervals}.
+     *
+     * <p>Within a branch, at any depth and in any order, a key may not be put twice or both put and deleted. Deletes
+     * may overlap. The two branches of a nested transaction are mutually exclusive, so they may put the same key.
+     *
+     * <p>etcd accepts a put in a nested transaction followed by a delete of the key in a sibling. That would produce
+     * two events for one key in one revision, so it is rejected here.
+     */
+    static @Nullable ApiError checkDuplicateKeys(TxnRequest request) {
+        return collect(request.getSuccessList()) == null || collect(request.getFailureList()) == null
+                ? ApiError.DUPLICATE_KEY
+                : null;
+    }
+
+    /** Returns the changes of a branch, or null if it changes a key twice. */
+    private static @Nullable Changes collect(List<RequestOp> ops) {
+        Changes all = new Changes();
+        for (RequestOp op : ops) {
+            Changes one = new Changes();
+            if (op.hasRequestPut()) {
+                one.puts.add(op.getRequestPut().getKey().toByteArray());
+            } else if (op.hasRequestDeleteRange()) {
+                DeleteRangeRequest delete = op.getRequestDeleteRange();
+                one.delete(RangeQueries.all(delete.getKey(), delete.getRangeEnd()));
+            } else if (op.hasRequestTxn()) {
+                Changes success = collect(op.getRequestTxn().getSuccessList());
+                Changes failure = collect(op.getRequestTxn().getFailureList());
+                if (success == null || failure == null) {
+                    return null;
+                }
+                one = success.union(failure);
+            }
+            if (all.clashes(one)) {
+                return null;
+            }
+            all = all.union(one);
+        }
+        return all;
+    }
+
+    /** The keys that a list of operations puts and the ranges that it deletes. */
+    private static final class Changes {
+        private final NavigableSet<byte[]> puts = new TreeSet<>(Arrays::compareUnsigned);
+        private final List<RangeQuery> deletes = new ArrayList<>();
+        private final ChangedKeys deleted = new ChangedKeys();
+
+        int size() {
+            return puts.size() + deletes.size();
+        }
+
+        void delete(RangeQuery range) {
+            deletes.add(range);
+            deleted.add(range.key(), range.end());
+        }
+
+        /** Symmetric. Iterates over the smaller side only, as does {@link #union}, to avoid quadratic time. */
+        boolean clashes(Changes other) {
+            if (other.size() > size()) {
+                return other.clashes(this);
+            }
+            return other.puts.stream().anyMatch(key -> puts.contains(key) || deleted.touches(RangeQuery.of(key)))
+                    || other.deletes.stream().anyMatch(this::putsKeyIn);
+        }
+
+        /** Adds the smaller side to the larger and returns that. */
+        Changes union(Changes other) {
+            if (other.size() > size()) {
+                return other.union(this);
+            }
+            puts.addAll(other.puts);
+            other.deletes.forEach(this::delete);
+            return this;
+        }
+
+        private boolean putsKeyIn(RangeQuery range) {
+            if (range.isSingleKey()) {
+                return puts.contains(range.key());
+            }
+            byte[] first = puts.ceiling(range.key());
+            boolean toTheEnd = range.end().length == 1 && range.end()[0] == 0;
+            return first != null && (toTheEnd || Arrays.compareUnsigned(first, range.end()) < 0);
+        }
     }
 }

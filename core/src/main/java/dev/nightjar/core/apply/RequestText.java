@@ -25,15 +25,13 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * A request as log lines show it: {@code key:"a" value_size:3 lease:7}. Keys and options are there, of values only the
- * size, and nothing of what proves who somebody is. Immutable; read and written out when the line is, as most lines are
- * not written.
+ * Formats a request for the log: {@code key:"a" value_size:3 lease:7}. Values are reduced to their size and credentials
+ * are omitted. The request is parsed only in {@link #toString}, because most log statements are disabled.
  */
 public final class RequestText {
-    /** Characters, more or less: a request may be large, but a line is there to be read. */
+    /** Approximate length at which the text is truncated. */
     static final int MOST_TEXT = 2048;
 
-    /** What clients store: it belongs to them. */
     private static final String VALUE = "value";
 
     private static final Set<String> SECRETS = Set.of("password", "hashedPassword", "token");
@@ -42,8 +40,8 @@ public final class RequestText {
     private final byte[] request;
 
     /**
-     * @param parser reads the request; what it cannot read is shown as nothing
-     * @param request one that has passed {@link ProtoParser#parseRequest}, or comes from the log
+     * @param request has passed {@link ProtoParser#parseRequest} or comes from the log; the text is empty if it is
+     *     malformed
      */
     public RequestText(Parser<? extends Message> parser, byte[] request) {
         this.parser = parser;
@@ -125,7 +123,7 @@ public final class RequestText {
         }
     }
 
-    /** Text as it is, other bytes as {@code \x00}. */
+    /** Escapes non-printable bytes as {@code \x00}. */
     private static void appendQuoted(StringBuilder out, ByteString bytes) {
         boolean whole = bytes.size() <= MOST_TEXT;
         ByteString shown = whole ? bytes : bytes.substring(0, MOST_TEXT);

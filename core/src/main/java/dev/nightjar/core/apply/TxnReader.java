@@ -17,57 +17,49 @@ import dev.nightjar.core.mvcc.ReadView;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 
-/**
- * Transactions that only read. They do not pass through the log: all their parts look at the store at one published
- * revision. Any thread.
- */
+/** Executes read-only transactions, which bypass the log and see one published revision. Thread-safe. */
 public final class TxnReader {
+
     private TxnReader() {}
 
-    /** Reads; the request must be well formed and read-only. */
-    public static Result read(MvccStore store, TxnRequest request, ResponseBudget answers) {
+    /** Executes a transaction that has passed {@link RequestChecks} and is read-only. */
+    public static Result read(MvccStore store, TxnRequest request, ResponseBudget budget) {
         try (ReadView view = store.view(0)) {
-            return read(store, request, new ViewReader(view), new AnswerShare(answers));
+            long revision = view.revision();
+            ViewSource source = new ViewSource(view);
+            TxnPlan plan = new TxnPlan(source, _ -> true, revision, store.compactedRevision());
+            ApiError error = plan.evaluate(request);
+            if (error != null) {
+                return new Result.Failed(error);
+            }
+            boolean succeeded = plan.nextSucceeded();
+            TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
+            TxnResponseBuilder builder = new TxnResponseBuilder(source, budget.newReservation(), revision);
+            for (RequestOp op : succeeded ? request.getSuccessList() : request.getFailureList()) {
+                builder.beginOperation();
+                response.addResponses(
+                        ResponseOp.newBuilder().setResponseRange(builder.range(op.getRequestRange(), revision)));
+            }
+            return builder.build(view::from, revision, response.build());
         } catch (RevisionCompactedException e) {
             return new Result.Failed(ApiError.COMPACTED);
         }
     }
 
-    private static Result read(MvccStore store, TxnRequest request, ViewReader reader, AnswerShare share) {
-        long revision = reader.view.revision();
-        TxnPath path = TxnPath.evaluate(request, reader);
-        @Nullable
-        ApiError error = new TxnChecks(reader, lease -> true, revision, store.compactedRevision()).check(request, path);
-        if (error != null) {
-            return new Result.Failed(error);
-        }
-        path.rewind();
-        boolean succeeded = path.takeNext();
-        TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
-        TxnReplies replies = new TxnReplies(reader, share, revision);
-        for (RequestOp op : succeeded ? request.getSuccessList() : request.getFailureList()) {
-            replies.nextOperation();
-            response.addResponses(
-                    ResponseOp.newBuilder().setResponseRange(replies.range(op.getRequestRange(), revision)));
-        }
-        return replies.result(reader.view::from, revision, response.build());
-    }
-
-    /** What is not asked at an older revision is read at the view's. */
-    private record ViewReader(ReadView view) implements KvReader {
+    /** Reads queries without a revision at the view's revision. */
+    private record ViewSource(ReadView view) implements TxnPlan.Source {
         @Override
         public RangeResult range(RangeQuery query) {
-            return view.range(fixed(query));
+            return view.range(withRevision(query));
         }
 
         @Override
         public void walk(RangeQuery query, Predicate<KvView> visitor) {
-            view.walk(fixed(query), visitor);
+            view.walk(withRevision(query), visitor);
         }
 
-        private RangeQuery fixed(RangeQuery query) {
+        private RangeQuery withRevision(RangeQuery query) {
             return query.revision() > 0 ? query : query.atRevision(view.revision());
         }
     }

@@ -3,10 +3,13 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * Commands in, results out. Purpose: the one place where state changes: decodes what the log delivers, checks it
- * against the state as every member must, executes it and publishes the outcome. Owned by the apply thread, but for the
- * request checks, which are pure. May depend on all other packages of {@code core} but {@code core.storage} and on the
- * messages of the API. Start reading at {@link dev.nightjar.core.apply.Applier}.
+ * The deterministic state machine: decodes the commands of committed log entries, checks them against the current
+ * state, executes them and publishes the results. Corresponds to etcd's {@code etcdserver/apply} and
+ * {@code etcdserver/txn} packages.
+ *
+ * <p>Start with {@link dev.nightjar.core.apply.Applier}. {@link dev.nightjar.core.apply.CommandCodec} defines the
+ * format of log entries. State changes only on the apply thread; {@link dev.nightjar.core.apply.RequestChecks} and
+ * {@link dev.nightjar.core.apply.TxnReader} can be used from any thread.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.core.apply;

@@ -26,18 +26,18 @@ import org.junit.jupiter.api.io.TempDir;
 final class AnswerBudgetTest {
     private static final int VALUE_BYTES = 1000;
 
-    /** Room for one copy of both keys. */
-    private static final long LIMIT = 2 * (VALUE_BYTES + AnswerShare.KEY_VALUE_BYTES + 50);
+    /** Enough for one copy of both keys. */
+    private static final long LIMIT = 2 * (VALUE_BYTES + ResponseBudget.Reservation.KEY_VALUE_OVERHEAD_BYTES + 50);
 
     @TempDir
     Path directory;
 
     private AppliedStore state;
 
-    /** Revisions 2 and 3: two keys. */
+    /** Puts two keys, at revisions 2 and 3. */
     @BeforeEach
     void open() throws IOException {
-        state = new AppliedStore(directory, EntryGrowth.LIMIT, new ResponseBudget(LIMIT));
+        state = new AppliedStore(directory, KvApplier.MAX_ENTRY_GROWTH_BYTES, new ResponseBudget(LIMIT));
         for (String key : List.of("a", "b")) {
             state.apply(CommandType.PUT, put(key, "v".repeat(VALUE_BYTES)).build());
         }
@@ -65,7 +65,7 @@ final class AnswerBudgetTest {
     }
 
     @Test
-    void what_a_transaction_reads_beyond_the_budget_is_read_later() {
+    void reads_beyond_the_budget_are_deferred() {
         Result result = state.apply(CommandType.TXN, txn(all(), all(), putC()));
         assertThat(result.heldBytes()).isPositive().isEqualTo(state.answers.usedBytes());
         TxnResponse response = Answers.txn(result);
@@ -76,7 +76,7 @@ final class AnswerBudgetTest {
     }
 
     @Test
-    void what_answers_hold_is_theirs_until_it_is_given_back() {
+    void results_hold_memory_until_it_is_released() {
         Result first = state.apply(CommandType.TXN, txn(all(), putC()));
         assertThat(first).isInstanceOf(Result.Txn.class);
         assertThat(first.heldBytes()).isPositive().isEqualTo(state.answers.usedBytes());
@@ -89,7 +89,7 @@ final class AnswerBudgetTest {
     }
 
     @Test
-    void answers_of_one_entry_count_together() {
+    void commands_of_one_entry_share_the_budget() {
         MessageLite read = txn(all(), putC());
         List<Result> results = state.applyTogether(CommandType.TXN, read, read);
         assertThat(results.getFirst()).isInstanceOf(Result.Txn.class);
@@ -98,7 +98,7 @@ final class AnswerBudgetTest {
     }
 
     @Test
-    void keys_without_values_take_little() {
+    void keys_only_reads_are_not_charged_for_values() {
         RequestOp keys = RequestOp.newBuilder()
                 .setRequestRange(allKeys().setKeysOnly(true))
                 .build();
@@ -109,14 +109,14 @@ final class AnswerBudgetTest {
     }
 
     @Test
-    void the_replay_copies_nothing() {
+    void replay_copies_nothing() {
         state.replay(CommandType.TXN, txn(all(), all(), all(), putC()));
         assertThat(state.store.keyCount()).isEqualTo(3);
         assertThat(state.answers.usedBytes()).isZero();
     }
 
     @Test
-    void the_heap_sets_the_limit() {
+    void limit_is_derived_from_the_heap() {
         assertThat(ResponseBudget.ofHeap(400).tryAcquire(100)).isTrue();
         assertThat(ResponseBudget.ofHeap(400).tryAcquire(101)).isFalse();
         assertThat(ResponseBudget.ofHeap(Long.MAX_VALUE).tryAcquire(1L << 31)).isFalse();

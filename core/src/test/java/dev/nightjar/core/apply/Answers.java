@@ -12,13 +12,13 @@ import dev.nightjar.core.mvcc.ResponseBudget;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 
-/** Reads the answers that results defer. */
+/** Reads deferred responses. */
 final class Answers {
     private static final ResponseBudget ROOM = new ResponseBudget(1 << 30);
 
     private Answers() {}
 
-    /** The answer of a transaction, whether it was made at once or is read now. */
+    /** Returns the response of a transaction, whether or not it was deferred. */
     static TxnResponse txn(Result result) {
         if (result instanceof Result.Txn made) {
             return made.response();
@@ -30,10 +30,10 @@ final class Answers {
         }
     }
 
-    /** Copies in pieces of some bytes; fails if it comes to another length than was measured. */
+    /** Copies the response in chunks, and fails if its size differs from the measured one. */
     static byte[] bytes(Result.Deferred result, int pieceBytes) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
-        try (LongRead read = result.answer().measure(ROOM)) {
+        try (LongRead read = result.response().measure(ROOM)) {
             ByteBuffer piece = ByteBuffer.allocateDirect(Math.max(pieceBytes, RangeCursor.MAX_HEAD_BYTES));
             while (!read.isDone()) {
                 read.copy(piece.clear());
@@ -45,7 +45,7 @@ final class Answers {
                 out.writeBytes(copied);
             }
             if (out.size() != read.bytes()) {
-                throw new AssertionError(out.size() + " bytes in place of " + read.bytes());
+                throw new AssertionError(out.size() + " bytes instead of " + read.bytes());
             }
         }
         return out.toByteArray();

@@ -27,7 +27,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A state machine with its store in a directory, fed one command or one batch at a time. */
+/** A state machine over a store in a directory, driven one command or batch at a time. */
 final class AppliedStore implements AutoCloseable {
     final MvccStore store;
     final MemberRegistry members;
@@ -41,7 +41,7 @@ final class AppliedStore implements AutoCloseable {
     private long index;
 
     AppliedStore(Path directory) throws IOException {
-        this(directory, EntryGrowth.LIMIT);
+        this(directory, KvApplier.MAX_ENTRY_GROWTH_BYTES);
     }
 
     AppliedStore(Path directory, long growthLimit) throws IOException {
@@ -52,9 +52,9 @@ final class AppliedStore implements AutoCloseable {
         this(FileSystem.real(), directory, SegmentLog.SEGMENT_BYTES, growthLimit, answers);
     }
 
-    /** Small files on a disk of the test's. */
+    /** Uses small segments on the given file system. */
     AppliedStore(FileSystem files, Path directory) throws IOException {
-        this(files, directory, 4096, EntryGrowth.LIMIT, new ResponseBudget(1 << 20));
+        this(files, directory, 4096, KvApplier.MAX_ENTRY_GROWTH_BYTES, new ResponseBudget(1 << 20));
     }
 
     private AppliedStore(FileSystem files, Path directory, long segmentBytes, long growthLimit, ResponseBudget answers)
@@ -73,21 +73,19 @@ final class AppliedStore implements AutoCloseable {
         this.applier = new Applier(store, watches, registries, answers, ApplyObserver.NONE, growthLimit);
     }
 
-    /** Applies one command as an entry of its own and commits. */
+    /** Applies one command as its own entry and commits. */
     Result apply(CommandType type, MessageLite request) {
         Result result = applyWithoutCommit(type, request);
         commit();
         return result;
     }
 
-    /** Applies one command of a lease and commits. */
     Result apply(CommandType type, LeaseCommand command) {
         Result result = applyWithoutCommit(type, command);
         commit();
         return result;
     }
 
-    /** Notes renewals and commits. */
     Result apply(LeaseRenewals renewals) {
         Result result = applyWithoutCommit(CommandType.LEASE_RENEW, renewals.encode());
         commit();
@@ -112,7 +110,7 @@ final class AppliedStore implements AutoCloseable {
         return results;
     }
 
-    /** Applies one command as the log's replay does, and commits. */
+    /** Applies one command without building a response, as replay does, and commits. */
     void replay(CommandType type, MessageLite request) {
         applier.apply(index + 1, entry(type, request.toByteArray()));
         index++;
@@ -142,12 +140,12 @@ final class AppliedStore implements AutoCloseable {
         return entry.flip();
     }
 
-    /** Index of the newest entry. */
+    /** Returns the index of the last applied entry. */
     long index() {
         return index;
     }
 
-    /** Leaves a snapshot in a new directory. */
+    /** Saves a snapshot in a new directory. */
     Path save(Path snapshot) throws IOException {
         files.createDirectories(snapshot);
         store.cut();
@@ -155,7 +153,6 @@ final class AppliedStore implements AutoCloseable {
         return snapshot;
     }
 
-    /** Takes a snapshot over. */
     void install(Path snapshot) throws IOException {
         applier.install(snapshot);
         applier.wakeWatches();

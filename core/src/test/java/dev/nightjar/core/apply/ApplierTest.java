@@ -84,11 +84,11 @@ final class ApplierTest {
     }
 
     @Test
-    void each_change_makes_one_revision_and_nothing_else_does() {
+    void only_changes_create_a_revision() {
         assertThat(state.store.publishedRevision()).isEqualTo(1);
         assertThat(put("a", "1")).isEqualTo(new Result.Put(2, null));
         assertThat(put("a", "1")).isEqualTo(new Result.Put(3, null));
-        assertThat(delete("missing", "")).isEqualTo(new Result.Deleted(3, 0, List.of()));
+        assertThat(delete("missing", "")).isEqualTo(new Result.Deleted(3, 0, List.of(), 0));
         assertThat(((Result.Deleted) delete("a", "")).revision()).isEqualTo(4);
         assertThat(state.store.publishedRevision()).isEqualTo(4);
     }
@@ -105,7 +105,7 @@ final class ApplierTest {
     }
 
     @Test
-    void a_put_keeps_what_it_is_told_to_keep() throws IOException {
+    void put_with_ignore_value_keeps_the_value() throws IOException {
         put("a", "1");
         state.apply(CommandType.PUT, Requests.put("a", "").setIgnoreValue(true).build());
         KeyValue touched = read("a");
@@ -116,7 +116,7 @@ final class ApplierTest {
     }
 
     @Test
-    void keeping_what_is_not_there_fails_without_a_revision() {
+    void ignore_value_or_lease_on_a_missing_key_fails_without_a_revision() {
         assertThat(state.apply(
                         CommandType.PUT,
                         Requests.put("a", "").setIgnoreValue(true).build()))
@@ -136,7 +136,7 @@ final class ApplierTest {
     }
 
     @Test
-    void previous_values_come_back_in_key_order() throws IOException {
+    void previous_key_values_are_returned_in_key_order() throws IOException {
         put("b", "2");
         put("a", "1");
         Result.Put replaced = (Result.Put) state.apply(
@@ -149,7 +149,7 @@ final class ApplierTest {
     }
 
     @Test
-    void compaction_has_its_bounds() {
+    void compaction_rejects_future_and_compacted_revisions() {
         assertThat(compact(0)).isEqualTo(new Result.Compacted(1));
         put("a", "1");
         put("a", "2");
@@ -201,7 +201,7 @@ final class ApplierTest {
     }
 
     @Test
-    void a_space_alarm_stops_what_needs_space_and_nothing_else() {
+    void nospace_alarm_rejects_only_commands_that_need_space() {
         put("a", "1");
         assertThat(alarm(AlarmRequest.AlarmAction.GET)).isEmpty();
         assertThat(alarm(AlarmRequest.AlarmAction.ACTIVATE)).hasSize(1);
@@ -226,7 +226,7 @@ final class ApplierTest {
     }
 
     @Test
-    void a_corruption_alarm_stops_every_change_of_keys_but_not_its_own_end() {
+    void corrupt_alarm_rejects_key_changes_until_it_is_deactivated() {
         put("a", "1");
         alarm(AlarmRequest.AlarmAction.ACTIVATE, AlarmType.CORRUPT_VALUE);
         assertThat(put("a", "2")).isEqualTo(failed(ApiError.CORRUPT));
@@ -238,7 +238,7 @@ final class ApplierTest {
     }
 
     @Test
-    void an_alarm_that_has_no_name_here_is_answered_and_not_kept() {
+    void unknown_alarm_type_is_ignored() {
         for (AlarmRequest.AlarmAction action : List.of(
                 AlarmRequest.AlarmAction.ACTIVATE, AlarmRequest.AlarmAction.DEACTIVATE, AlarmRequest.AlarmAction.GET)) {
             assertThat(alarm(action, 99)).isEqualTo(new Result.Alarms(1, List.of()));
@@ -247,7 +247,7 @@ final class ApplierTest {
     }
 
     @Test
-    void an_action_that_has_no_name_here_does_nothing() {
+    void unknown_alarm_action_is_ignored() {
         assertThat(state.apply(
                         CommandType.ALARM,
                         AlarmRequest.newBuilder().setActionValue(99).build()))
@@ -255,7 +255,7 @@ final class ApplierTest {
     }
 
     @Test
-    void a_transaction_reads_a_revision_that_an_earlier_command_of_its_batch_made() {
+    void transaction_reads_revisions_created_earlier_in_its_batch() {
         state.applyWithoutCommit(CommandType.PUT, Requests.put("a", "1").build());
         state.applyWithoutCommit(CommandType.PUT, Requests.put("a", "2").build());
         Result result = state.applyWithoutCommit(
@@ -275,14 +275,14 @@ final class ApplierTest {
     }
 
     @Test
-    void a_put_that_ends_a_group_it_has_not_begun_is_malformed() {
+    void put_with_an_unmatched_end_group_tag_is_malformed() {
         byte[] body = {0x0a, 1, 'k', 0x7c};
         assertThatThrownBy(() -> PutCommand.parse(body)).isInstanceOf(InvalidProtocolBufferException.class);
         assertThatThrownBy(() -> PutRequest.parseFrom(body)).isInstanceOf(InvalidProtocolBufferException.class);
     }
 
     @Test
-    void an_entry_tells_who_has_made_it_unless_it_is_older_than_that() {
+    void entry_has_an_origin_except_in_format_1() {
         EntryOrigin origin = new EntryOrigin(-5, 7);
         ByteBuffer entry = ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES);
         CommandCodec.putEntryHeader(entry, origin, 3);
@@ -296,7 +296,7 @@ final class ApplierTest {
     }
 
     @Test
-    void an_entry_of_another_format_stops_the_member() {
+    void unknown_format_or_type_and_invalid_length_are_fatal() {
         assertThatThrownBy(() -> CommandCodec.takeEntryHeader(ByteBuffer.wrap(new byte[] {9, 0, 0, 0, 0})))
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessageContaining("format 9");

@@ -112,13 +112,13 @@ final class ApplyCostTest {
     }
 
     @Test
-    void deferred_reads_do_not_each_go_through_all_writes() {
+    void deferred_reads_do_not_each_scan_all_writes() {
         RequestOp writes = nested(ops(4000, i -> putOp("k" + i)), List.of());
         RequestOp reads = nested(ops(4000, i -> rangeOp("k" + i, "")), List.of());
         Result.Deferred result = (Result.Deferred) state.apply(CommandType.TXN, txn(writes, reads));
 
         long allocated = allocatedBy(() -> {
-            try (LongRead read = result.answer().measure(ResponseBudget.UNLIMITED)) {
+            try (LongRead read = result.response().measure(ResponseBudget.UNLIMITED)) {
                 assertThat(read.bytes()).isPositive();
             }
         });
@@ -134,7 +134,8 @@ final class ApplyCostTest {
         }
         TxnRequest deep = request;
 
-        assertThat(allocatedBy(() -> assertThat(DuplicateKeys.check(deep)).isNull()))
+        assertThat(allocatedBy(
+                        () -> assertThat(RequestChecks.checkDuplicateKeys(deep)).isNull()))
                 .isLessThan(100L * MB);
     }
 }

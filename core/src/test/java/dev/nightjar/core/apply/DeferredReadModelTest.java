@@ -26,9 +26,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * Random transactions on two stores: one copies what is read at once, the other reads everything later. Same answers.
- */
+/** Runs random transactions on a store that copies all reads at once and on one that defers them all. */
 final class DeferredReadModelTest {
     private static final int TRANSACTIONS = 2_000;
     private static final int KEYS = 8;
@@ -43,9 +41,10 @@ final class DeferredReadModelTest {
     private final Random random = new Random(seed);
 
     @Test
-    void what_is_read_later_is_what_was_there() throws IOException {
+    void deferred_responses_equal_immediate_ones() throws IOException {
         try (AppliedStore copying = new AppliedStore(atOnce);
-                AppliedStore deferring = new AppliedStore(later, EntryGrowth.LIMIT, new ResponseBudget(0))) {
+                AppliedStore deferring =
+                        new AppliedStore(later, KvApplier.MAX_ENTRY_GROWTH_BYTES, new ResponseBudget(0))) {
             int deferred = 0;
             for (int i = 0; i < TRANSACTIONS; i++) {
                 TxnRequest request =

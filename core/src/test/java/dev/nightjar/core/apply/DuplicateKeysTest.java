@@ -20,11 +20,11 @@ import org.junit.jupiter.api.Test;
 final class DuplicateKeysTest {
 
     private static void refused(TxnRequest request) {
-        assertThat(DuplicateKeys.check(request)).isEqualTo(ApiError.DUPLICATE_KEY);
+        assertThat(RequestChecks.checkDuplicateKeys(request)).isEqualTo(ApiError.DUPLICATE_KEY);
     }
 
     private static void accepted(TxnRequest request) {
-        assertThat(DuplicateKeys.check(request)).isNull();
+        assertThat(RequestChecks.checkDuplicateKeys(request)).isNull();
     }
 
     private static RequestOp then(RequestOp... ops) {
@@ -36,13 +36,13 @@ final class DuplicateKeysTest {
     }
 
     @Test
-    void two_puts_of_one_key_clash() {
+    void two_puts_of_one_key_conflict() {
         refused(txn(putOp("a"), putOp("a")));
         accepted(txn(putOp("a"), putOp("b")));
     }
 
     @Test
-    void a_put_clashes_with_a_delete_that_covers_it_in_both_orders() {
+    void put_conflicts_with_a_covering_delete_in_either_order() {
         refused(txn(putOp("a"), deleteOp("a", "")));
         refused(txn(deleteOp("a", ""), putOp("a")));
         refused(txn(putOp("z"), deleteOp("a", "\0")));
@@ -53,13 +53,13 @@ final class DuplicateKeysTest {
     }
 
     @Test
-    void the_failure_branch_is_looked_at_too() {
+    void failure_branch_is_checked_separately() {
         refused(txn(List.of(), List.of(putOp("a"), putOp("a"))));
         accepted(txn(List.of(putOp("a")), List.of(putOp("a"))));
     }
 
     @Test
-    void puts_inside_a_nested_transaction_clash_with_the_level_above() {
+    void nested_puts_conflict_with_the_enclosing_transaction() {
         refused(txn(putOp("a"), then(putOp("a"))));
         refused(txn(then(putOp("a")), putOp("a")));
         refused(txn(putOp("a"), orElse(putOp("a"))));
@@ -68,32 +68,32 @@ final class DuplicateKeysTest {
     }
 
     @Test
-    void deletes_inside_a_nested_transaction_clash_with_puts_of_the_level_above() {
+    void nested_deletes_conflict_with_puts_of_the_enclosing_transaction() {
         refused(txn(then(deleteOp("a", "c")), putOp("b")));
         refused(txn(putOp("b"), then(deleteOp("a", "c"))));
     }
 
     @Test
-    void siblings_may_not_touch_the_same_key() {
+    void sibling_transactions_cannot_change_the_same_key() {
         refused(txn(then(putOp("a")), then(putOp("a"))));
         refused(txn(then(deleteOp("a", "")), then(putOp("a"))));
         refused(txn(then(putOp("a")), then(deleteOp("a", ""))));
     }
 
     @Test
-    void the_branches_of_one_nested_transaction_exclude_each_other() {
+    void branches_of_one_nested_transaction_do_not_conflict() {
         accepted(txn(nested(List.of(putOp("a")), List.of(putOp("a")))));
         accepted(txn(nested(List.of(putOp("a")), List.of(deleteOp("a", "")))));
     }
 
     @Test
-    void deletes_may_overlap_and_reads_never_clash() {
+    void overlapping_deletes_and_reads_do_not_conflict() {
         accepted(txn(deleteOp("a", "c"), deleteOp("b", "d"), deleteOp("a", "c")));
         accepted(txn(putOp("a"), rangeOp("a", ""), rangeOp("a", "\0")));
     }
 
     @Test
-    void a_clash_ten_levels_down_is_found() {
+    void deeply_nested_conflict_is_found() {
         TxnRequest deep = txn(putOp("k"));
         for (int level = 0; level < 10; level++) {
             deep = txn(nested(deep));

@@ -33,7 +33,7 @@ final class EntryGrowthTest {
 
     private AppliedStore state;
 
-    /** Revisions 2 to 4: three keys; in one entry two of them may be kept, or two deleted, or one and one. */
+    /** Puts three keys, at revisions 2 to 4. The limit lets one entry rewrite or delete two of them. */
     @BeforeEach
     void open() throws IOException {
         state = new AppliedStore(directory, 2 * VALUE_BYTES + 50);
@@ -63,26 +63,29 @@ final class EntryGrowthTest {
     }
 
     @Test
-    void a_delete_of_too_many_keys_is_refused_and_deletes_none() throws IOException {
+    void delete_of_too_many_keys_is_rejected_and_deletes_nothing() throws IOException {
         assertThat(state.apply(CommandType.DELETE_RANGE, deleteAll())).isEqualTo(TOO_LARGE);
         assertThat(state.store.publishedRevision()).isEqualTo(4);
         assertThat(version("a")).isEqualTo(1);
-        assertThat(state.apply(CommandType.DELETE_RANGE, delete("a"))).isEqualTo(new Result.Deleted(5, 1, List.of()));
-        assertThat(state.apply(CommandType.DELETE_RANGE, deleteAll())).isEqualTo(new Result.Deleted(6, 2, List.of()));
+        assertThat(state.apply(CommandType.DELETE_RANGE, delete("a")))
+                .isEqualTo(new Result.Deleted(5, 1, List.of(), 0));
+        assertThat(state.apply(CommandType.DELETE_RANGE, deleteAll()))
+                .isEqualTo(new Result.Deleted(6, 2, List.of(), 0));
         state.close();
         state = new AppliedStore(directory);
         assertThat(state.store.keyCount()).isZero();
     }
 
     @Test
-    void deletes_of_one_entry_count_together() {
+    void deletes_of_one_entry_share_the_limit() {
         assertThat(state.applyTogether(CommandType.DELETE_RANGE, delete("a"), delete("b"), delete("c")))
-                .containsExactly(new Result.Deleted(5, 1, List.of()), new Result.Deleted(6, 1, List.of()), TOO_LARGE);
+                .containsExactly(
+                        new Result.Deleted(5, 1, List.of(), 0), new Result.Deleted(6, 1, List.of(), 0), TOO_LARGE);
         assertThat(version("c")).isEqualTo(1);
     }
 
     @Test
-    void deletes_of_a_transaction_count_together_and_with_what_it_keeps() {
+    void deletes_and_retained_values_of_a_transaction_share_the_limit() {
         assertThat(state.apply(
                         CommandType.TXN,
                         TxnRequest.newBuilder().addSuccess(op(deleteAll())).build()))
@@ -101,7 +104,7 @@ final class EntryGrowthTest {
     }
 
     @Test
-    void what_a_delete_is_charged_covers_what_it_writes() {
+    void charge_for_a_delete_covers_the_bytes_written() {
         WriteTxn txn = state.store.begin();
         byte[] key = b("a").toByteArray();
         byte[] end = b("z").toByteArray();
@@ -139,7 +142,7 @@ final class EntryGrowthTest {
     }
 
     @Test
-    void puts_of_one_entry_keep_values_up_to_the_limit() {
+    void puts_with_ignore_value_share_the_limit() {
         assertThat(state.applyTogether(CommandType.PUT, keep("a"), keep("b"), keep("c")))
                 .containsExactly(new Result.Put(5, null), new Result.Put(6, null), TOO_LARGE);
         assertThat(version("c")).isEqualTo(1);
@@ -147,7 +150,7 @@ final class EntryGrowthTest {
     }
 
     @Test
-    void a_put_that_brings_its_value_is_not_limited() {
+    void put_with_a_value_is_not_charged() {
         assertThat(state.applyTogether(
                         CommandType.PUT,
                         keep("a"),
@@ -158,7 +161,7 @@ final class EntryGrowthTest {
     }
 
     @Test
-    void each_entry_counts_for_itself() {
+    void limit_resets_for_each_entry() {
         for (int i = 0; i < 10; i++) {
             assertThat(state.applyTogether(CommandType.PUT, keep("a"), keep("b")))
                     .doesNotContain(TOO_LARGE);
@@ -167,7 +170,7 @@ final class EntryGrowthTest {
     }
 
     @Test
-    void a_transaction_that_keeps_too_much_changes_nothing() {
+    void transaction_over_the_limit_changes_nothing() {
         assertThat(state.apply(CommandType.TXN, keepAll("a", "b", "c"))).isEqualTo(TOO_LARGE);
         assertThat(state.store.publishedRevision()).isEqualTo(4);
         assertThat(state.apply(CommandType.TXN, keepAll("a", "b"))).isInstanceOf(Result.Txn.class);
@@ -175,7 +178,7 @@ final class EntryGrowthTest {
     }
 
     @Test
-    void nested_transactions_count_as_well() {
+    void nested_transactions_are_charged() {
         TxnRequest request =
                 keepAll("a", "b").toBuilder().addSuccess(nested(keepAll("c"))).build();
         assertThat(state.apply(CommandType.TXN, request)).isEqualTo(TOO_LARGE);
@@ -183,7 +186,7 @@ final class EntryGrowthTest {
     }
 
     @Test
-    void a_refused_transaction_leaves_room_for_the_next_of_its_entry() {
+    void rejected_transaction_is_not_charged() {
         List<Result> results =
                 state.applyTogether(CommandType.TXN, keepAll("a", "b", "c"), keepAll("a", "b"), keepAll("c"));
         assertThat(results.get(0)).isEqualTo(TOO_LARGE);
@@ -192,7 +195,7 @@ final class EntryGrowthTest {
     }
 
     @Test
-    void the_largest_transaction_of_the_default_limits_is_taken() {
-        assertThat(EntryGrowth.LIMIT).isGreaterThan(128L * 3 * 512 * 1024);
+    void limit_admits_the_largest_default_transaction() {
+        assertThat(KvApplier.MAX_ENTRY_GROWTH_BYTES).isGreaterThan(128L * 3 * 512 * 1024);
     }
 }

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class LeaseTest {
-    /** So many that saving them takes several steps. */
+    /** Enough leases that saving them takes several steps. */
     private static final int MANY = 100_000;
 
     @TempDir
@@ -68,7 +68,7 @@ class LeaseTest {
     }
 
     @Test
-    void a_put_attaches_its_key_and_detaches_it_from_the_lease_before() {
+    void put_moves_its_key_to_the_new_lease() {
         var _ = grant(1, 0);
         var _ = grant(2, 0);
         var _ = put("b", 1);
@@ -84,7 +84,7 @@ class LeaseTest {
     }
 
     @Test
-    void a_delete_detaches_and_a_transaction_does_both() {
+    void deletes_and_transactions_update_attachments() {
         var _ = grant(1, 0);
         var _ = put("a", 1);
         var _ = put("b", 1);
@@ -103,7 +103,7 @@ class LeaseTest {
     }
 
     @Test
-    void a_revoked_lease_takes_its_keys_with_it_in_one_revision() {
+    void revoke_deletes_attached_keys_in_one_revision() {
         var _ = grant(1, 0);
         var _ = put("b", 1);
         var _ = put("a", 1);
@@ -115,13 +115,13 @@ class LeaseTest {
     }
 
     @Test
-    void a_lease_without_keys_ends_without_a_revision() {
+    void revoking_a_lease_without_keys_creates_no_revision() {
         var _ = grant(1, 0);
         assertThat(revoke(1)).isEqualTo(new Result.Leased(1, 0));
     }
 
     @Test
-    void an_id_is_taken_until_its_lease_is_gone() {
+    void id_can_be_reused_only_after_revocation() {
         assertThat(grant(7, 0)).isEqualTo(new Result.Leased(1, 10));
         assertThat(grant(7, 0)).isEqualTo(new Result.Failed(ApiError.LEASE_EXISTS));
         var _ = revoke(7);
@@ -129,7 +129,7 @@ class LeaseTest {
     }
 
     @Test
-    void a_lease_is_not_ended_in_place_of_the_one_before_it() {
+    void stale_expiry_does_not_revoke_a_regranted_lease() {
         var _ = grant(7, 100);
         var _ = revoke(7);
         var _ = grant(7, 200);
@@ -140,7 +140,7 @@ class LeaseTest {
     }
 
     @Test
-    void more_keys_than_an_entry_may_delete_go_in_several() throws IOException {
+    void lease_with_too_many_keys_is_revoked_over_several_entries() throws IOException {
         state.close();
         state = new AppliedStore(directory, 200);
         var _ = grant(1, 0);
@@ -158,7 +158,7 @@ class LeaseTest {
     }
 
     @Test
-    void leases_keys_and_the_time_that_was_left_survive_a_restart() throws IOException {
+    void leases_keys_and_remaining_ttl_survive_a_restart() throws IOException {
         var _ = grant(1, 1000);
         var _ = put("a", 1);
         var _ = put("b", 1);
@@ -170,12 +170,12 @@ class LeaseTest {
         state.lessor.lead(1, () -> 0);
         Lease lease = Objects.requireNonNull(state.lessor.find(1));
         assertThat(lease.ttlSeconds()).isEqualTo(10);
-        // 5 of 10 seconds are over; a renewal that the log has not heard of may have come within a second.
+        // 5 of 10 seconds have passed, plus one second of allowance for a renewal that was not logged.
         assertThat(state.lessor.remainingMillis(lease)).isEqualTo(6000);
     }
 
     @Test
-    void the_time_does_not_go_back_with_the_lease_that_told_it() throws IOException {
+    void lease_clock_survives_revocation_of_the_last_renewed_lease() throws IOException {
         var _ = grant(1, 1000);
         var _ = grant(2, 1000);
         var _ = state.apply(CommandType.LEASE_RENEW, new LeaseCommand(2, 0, 8000));
@@ -188,7 +188,7 @@ class LeaseTest {
     }
 
     @Test
-    void renewals_are_noted_together_but_for_leases_that_are_gone() {
+    void batched_renewal_skips_missing_leases() {
         for (int id = 1; id <= 4; id++) {
             var _ = grant(id, 0);
         }
@@ -201,13 +201,12 @@ class LeaseTest {
     }
 
     @Test
-    void one_renewal_is_written_as_any_command_of_a_lease() {
+    void single_renewal_is_encoded_like_a_lease_command() {
         assertThat(new LeaseRenewals(new long[] {-5}, 700).encode()).isEqualTo(new LeaseCommand(-5, 0, 700).encode());
     }
 
-    /** In an image of the index, of which a start reads most. */
     @Test
-    void leases_that_change_while_they_are_saved_are_what_they_were_after_a_restart() throws IOException {
+    void leases_changed_during_an_index_snapshot_survive_a_restart() throws IOException {
         for (int id = 1; id <= MANY; id++) {
             var _ = state.applyWithoutCommit(CommandType.LEASE_GRANT, new LeaseCommand(id, 10, id));
         }

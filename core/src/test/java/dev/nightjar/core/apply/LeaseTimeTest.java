@@ -24,8 +24,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Simulates a leader whose log applies entries late, and which is killed, deposed or fails to hand over now and then.
- * No lease ends within its TTL of an acknowledged request. Without stalls, none lasts much longer either.
+ * Simulates a leader whose entries are applied late, and which is occasionally killed, deposed or fails to transfer
+ * leadership. No lease expires within its TTL of an acknowledged request. Without stalls, none expires much later
+ * either.
  */
 @Tag("full")
 class LeaseTimeTest {
@@ -33,9 +34,7 @@ class LeaseTimeTest {
     private static final int STEPS = 600;
     private static final int IDS = 20;
 
-    /**
-     * What a lease may last too long: until the next step and slot of the wheel, and more for each change of leader.
-     */
+    /** How late a lease may expire: one simulation step and one timer wheel slot, plus more per leader change. */
     private static final long LATE_MILLIS = 1000;
 
     private static final long LATE_PER_CHANGE_MILLIS = 1800;
@@ -44,12 +43,12 @@ class LeaseTimeTest {
     Path directory;
 
     @Test
-    void no_lease_ends_early_or_lasts_much_longer() throws IOException {
+    void no_lease_expires_early_or_much_too_late() throws IOException {
         simulate(false);
     }
 
     @Test
-    void no_lease_ends_early_when_entries_are_applied_late() throws IOException {
+    void no_lease_expires_early_when_entries_are_applied_late() throws IOException {
         simulate(true);
     }
 
@@ -65,7 +64,7 @@ class LeaseTimeTest {
         assertThat(expired).isGreaterThan(SEEDS * IDS);
     }
 
-    /** Until when a lease was promised to last, and how many changes of leader came before that promise. */
+    /** The earliest allowed expiry of a lease, and the number of leader changes before it was acknowledged. */
     private record Promise(long untilMillis, int changes) {}
 
     private static final class Simulation {
@@ -99,7 +98,7 @@ class LeaseTimeTest {
                 switch (random.nextInt(10)) {
                     case 0, 1 -> grant(id);
                     case 2, 3, 4 -> renew(id);
-                    case 5 -> { // a second renewal soon after, which may come from memory
+                    case 5 -> { // a second renewal soon after, which may be served from memory
                         renew(id);
                         apply();
                         nowMillis += random.nextInt(300);

@@ -17,7 +17,7 @@ class LeaseTimestampsTest {
     private static final Caller USER = new Caller("user", 3);
 
     private static ByteBuffer entry(long millis, long expiryMillis) {
-        ByteBuffer out = ByteBuffer.allocate(1000).putLong(0); // a forwarded entry does not start its buffer
+        ByteBuffer out = ByteBuffer.allocate(1000).putLong(0); // a forwarded entry starts at a non-zero position
         CommandCodec.putEntryHeader(out, new EntryOrigin(1, 2), 5);
         CommandCodec.putCommand(out, CommandType.PUT, USER, new byte[40]);
         CommandCodec.putCommand(out, CommandType.LEASE_GRANT, USER, new LeaseCommand(7, 60, millis).encode());
@@ -31,14 +31,14 @@ class LeaseTimestampsTest {
     }
 
     @Test
-    void a_copy_gets_the_timestamp_and_the_original_stays_as_it_is() {
+    void stamping_leaves_the_original_unchanged() {
         ByteBuffer entry = entry(Lessor.NO_TIME, 100);
         assertThat(new LeaseTimestamps(entry).stamp(5000, true)).isEqualTo(entry(5000, 100));
         assertThat(entry).isEqualTo(entry(Lessor.NO_TIME, 100));
     }
 
     @Test
-    void what_a_deposed_leader_forwards_is_stamped_again_and_expires_nothing() {
+    void entry_of_a_deposed_leader_is_restamped_and_expires_nothing() {
         assertThat(new LeaseTimestamps(entry(90_000, 100)).stamp(5000, false)).isEqualTo(entry(5000, Lessor.NO_TIME));
     }
 }

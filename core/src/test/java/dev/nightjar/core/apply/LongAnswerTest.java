@@ -33,6 +33,7 @@ import dev.nightjar.core.mvcc.LongRead;
 import dev.nightjar.core.mvcc.RangeCursor;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.ReadView;
+import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -46,7 +47,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 final class LongAnswerTest {
-    /** More than a cursor keeps places of. */
+    /** More keys than a cursor caches addresses for. */
     private static final int MANY = RangeCursor.KEPT_PLACES + 500;
 
     @TempDir
@@ -54,7 +55,7 @@ final class LongAnswerTest {
 
     private AppliedStore state;
 
-    /** Keys k00000 and so on, in one transaction at revision 2. */
+    /** Puts k00000, k00001 and so on at revision 2. */
     @BeforeEach
     void open() throws IOException {
         state = new AppliedStore(directory);
@@ -106,7 +107,7 @@ final class LongAnswerTest {
                 .build();
     }
 
-    /** Puts everything anew and compacts, so that what was before is kept for views alone. */
+    /** Overwrites all keys and compacts, so that only open views retain the old values. */
     private void overwriteAndCompact() {
         run(putAll("new"));
         state.apply(
@@ -125,7 +126,7 @@ final class LongAnswerTest {
     }
 
     @Test
-    void what_a_large_delete_has_deleted_is_read_later() throws IOException {
+    void previous_values_of_a_large_delete_are_deferred() throws IOException {
         Result.Deferred result = (Result.Deferred) state.apply(CommandType.DELETE_RANGE, deleteAll());
         assertThat(result.revision()).isEqualTo(3);
         assertThat(state.store.keyCount()).isZero();
@@ -139,7 +140,7 @@ final class LongAnswerTest {
     }
 
     @Test
-    void an_answer_that_waits_holds_compaction_and_one_that_is_dropped_does_not() {
+    void deferred_response_blocks_compaction_until_it_is_discarded() {
         Result result = state.apply(CommandType.DELETE_RANGE, deleteAll());
         overwriteAndCompact();
         assertThat(compact()).isFalse();
@@ -148,9 +149,9 @@ final class LongAnswerTest {
     }
 
     @Test
-    void an_answer_that_is_measured_and_not_copied_to_its_end_tells_of_the_compaction_that_waits() {
+    void unfinished_read_reports_that_it_blocks_compaction() {
         Result.Deferred result = (Result.Deferred) state.apply(CommandType.DELETE_RANGE, deleteAll());
-        try (LongRead read = result.answer().measure(state.answers)) {
+        try (LongRead read = result.response().measure(state.answers)) {
             assertThat(read.holdsCompaction()).isFalse();
             overwriteAndCompact();
             assertThat(read.holdsCompaction()).isTrue();
@@ -159,7 +160,7 @@ final class LongAnswerTest {
     }
 
     @Test
-    void a_view_has_another_of_the_same_revisions_when_compaction_has_passed_it() {
+    void view_can_be_duplicated_after_compaction_has_passed_it() {
         try (ReadView other = otherAfterCompaction()) {
             assertThat(compact()).isFalse();
             assertThat(other.range(RangeQuery.of(b(key(7)).toByteArray()).atRevision(2))
@@ -180,8 +181,8 @@ final class LongAnswerTest {
     }
 
     @Test
-    void the_large_value_that_a_put_replaces_is_read_later() throws IOException {
-        String large = "x".repeat(AnswerShare.COMMAND_BYTES);
+    void large_previous_value_of_a_put_is_deferred() throws IOException {
+        String large = "x".repeat(ResponseBudget.Reservation.MAX_BYTES);
         state.apply(CommandType.PUT, put("large", large).build());
         Result.Deferred result = (Result.Deferred) state.apply(
                 CommandType.PUT, put("large", "small").setPrevKv(true).build());
@@ -192,7 +193,7 @@ final class LongAnswerTest {
     }
 
     @Test
-    void ranges_between_writes_see_those_before_them() {
+    void deferred_ranges_see_only_the_preceding_writes() {
         RequestOp delete = deleteOp(key(100), key(200));
         Result result = run(txn(
                 rangeOp("k", "l"),
@@ -221,7 +222,7 @@ final class LongAnswerTest {
     }
 
     @Test
-    void overlapping_deletes_tell_each_key_once() {
+    void overlapping_deletes_return_each_key_once() {
         RequestOp first = RequestOp.newBuilder()
                 .setRequestDeleteRange(deleteAll().toBuilder().setRangeEnd(b(key(300))))
                 .build();
@@ -236,7 +237,7 @@ final class LongAnswerTest {
     }
 
     @Test
-    void nested_answers_and_all_options_come_later_as_well() {
+    void nested_responses_and_range_options_survive_deferral() {
         RequestOp sorted = op(Requests.range("k", "l")
                 .setLimit(100)
                 .setKeysOnly(true)
@@ -265,7 +266,7 @@ final class LongAnswerTest {
     }
 
     @Test
-    void an_older_revision_is_kept_as_it_was() {
+    void deferred_read_at_an_old_revision_survives_compaction() {
         run(putAll("second"));
         Result written = run(txn(op(Requests.range("k", "l").setRevision(2)), putOp("z"), rangeOp("k", "l")));
         Result read = TxnReader.read(
@@ -281,7 +282,7 @@ final class LongAnswerTest {
     }
 
     @Test
-    void a_compare_over_many_keys_ends_with_the_first_that_differs() {
+    void compare_over_many_keys_fails_if_one_differs() {
         run(txn(op(put(key(3), "other"))));
         TxnRequest request = TxnRequest.newBuilder()
                 .addCompare(compare("k", CompareTarget.MOD, CompareResult.EQUAL)
@@ -306,7 +307,7 @@ final class LongAnswerTest {
     }
 
     @Test
-    void the_replay_leaves_nothing_behind() {
+    void replay_leaves_no_view_open() {
         state.replay(CommandType.TXN, txn(rangeOp("k", "l"), putOp("z")));
         state.replay(CommandType.DELETE_RANGE, deleteAll());
         overwriteAndCompact();

@@ -17,9 +17,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Who may come, change and go. */
 final class MemberChangeTest {
-    /** The greatest of all ids, as they have no sign. */
+    /** Has the highest ID, because IDs are unsigned. */
     private static final Member FIRST = member(-1, "http://h:1", false).toBuilder()
             .setName("first")
             .addClientURLs("http://c:1")
@@ -83,13 +82,13 @@ final class MemberChangeTest {
     }
 
     @Test
-    void members_come_in_the_order_of_their_ids() {
+    void members_are_sorted_by_id() {
         assertThat(add(LEARNER)).isEqualTo(now(LEARNER, FIRST));
         assertThat(add(VOTER)).isEqualTo(now(VOTER, LEARNER, FIRST));
     }
 
     @Test
-    void neither_an_id_nor_a_peer_url_may_be_there_twice() {
+    void duplicate_id_or_peer_url_is_rejected() {
         add(VOTER);
         assertThat(add(VOTER)).isEqualTo(failed(ApiError.MEMBER_EXISTS));
         assertThat(add(member(9, "http://h:2", false))).isEqualTo(failed(ApiError.PEER_URL_EXISTS));
@@ -99,14 +98,14 @@ final class MemberChangeTest {
     }
 
     @Test
-    void there_are_no_more_learners_than_whoever_asks_allows() {
+    void learner_limit_of_the_command_is_enforced() {
         add(LEARNER);
         assertThat(add(member(4, "http://h:4", true))).isEqualTo(failed(ApiError.TOO_MANY_LEARNERS));
         assertThat(add(member(4, "http://h:4", false))).isInstanceOf(Result.MembersChanged.class);
     }
 
     @Test
-    void a_learner_is_promoted_once_and_a_stranger_never() {
+    void only_an_existing_learner_can_be_promoted() {
         add(LEARNER);
         assertThat(promote(LEARNER)).isEqualTo(now(member(3, "http://h:3", false), FIRST));
         assertThat(promote(LEARNER)).isEqualTo(failed(ApiError.MEMBER_NOT_LEARNER));
@@ -116,7 +115,7 @@ final class MemberChangeTest {
     }
 
     @Test
-    void who_was_removed_never_comes_back_not_even_after_a_restart() throws IOException {
+    void removed_member_cannot_rejoin_even_after_a_restart() throws IOException {
         add(VOTER);
         assertThat(remove(VOTER)).isEqualTo(now(FIRST));
         for (int life = 0; life < 2; life++) {
@@ -130,7 +129,7 @@ final class MemberChangeTest {
     }
 
     @Test
-    void the_last_voter_that_has_started_stays() {
+    void last_started_voter_cannot_be_removed() {
         add(VOTER);
         add(LEARNER);
         assertThat(remove(FIRST)).isEqualTo(failed(ApiError.MEMBERS_NOT_STARTED));
@@ -139,7 +138,7 @@ final class MemberChangeTest {
     }
 
     @Test
-    void a_member_tells_its_name_and_where_clients_find_it_and_nothing_else() {
+    void member_publishes_only_its_name_and_client_urls() {
         add(LEARNER);
         state.apply(
                 CommandType.MEMBER_SET,
@@ -157,13 +156,13 @@ final class MemberChangeTest {
     }
 
     @Test
-    void a_change_that_this_version_does_not_know_stops_the_member() {
+    void unknown_kind_of_change_is_fatal() {
         assertThatThrownBy(() -> MemberChange.decode(new byte[] {99, 0, 0, 0, 0, 0, 0, 0, 0}))
                 .isInstanceOf(IllegalStateException.class);
     }
 
     @Test
-    void a_member_that_is_left_alone_votes_and_the_others_never_come_back() {
+    void keep_only_promotes_the_member_and_removes_all_others() {
         add(VOTER);
         add(LEARNER);
         Member last = member(LEARNER.getID(), "http://h:3", false);

@@ -37,7 +37,7 @@ final class RequestChecksTest {
     }
 
     @Test
-    void an_empty_key_is_refused_in_every_request() throws Exception {
+    void empty_key_is_rejected_in_every_request() throws Exception {
         assertThat(RequestChecks.check(range("", "").build())).isEqualTo(ApiError.EMPTY_KEY);
         assertThat(RequestChecks.check(DeleteRangeRequest.getDefaultInstance())).isEqualTo(ApiError.EMPTY_KEY);
         assertThat(PutCommand.parse(put("", "v").build().toByteArray()).check()).isEqualTo(ApiError.EMPTY_KEY);
@@ -51,7 +51,7 @@ final class RequestChecksTest {
     }
 
     @Test
-    void unknown_sort_numbers_are_refused() {
+    void unknown_sort_options_are_rejected() {
         assertThat(RequestChecks.check(range("a", "").setSortOrderValue(9).build()))
                 .isEqualTo(ApiError.INVALID_SORT_OPTION);
         assertThat(RequestChecks.check(range("a", "").setSortTargetValue(9).build()))
@@ -59,7 +59,7 @@ final class RequestChecksTest {
     }
 
     @Test
-    void ignoring_what_is_given_is_refused() throws Exception {
+    void ignore_flags_conflict_with_a_given_value_or_lease() throws Exception {
         assertThat(PutCommand.parse(put("a", "v").setIgnoreValue(true).build().toByteArray())
                         .check())
                 .isEqualTo(ApiError.VALUE_PROVIDED);
@@ -89,7 +89,7 @@ final class RequestChecksTest {
     }
 
     @Test
-    void nesting_eats_into_the_limit() {
+    void nested_transactions_get_the_remainder_of_the_limit() {
         assertThat(RequestChecks.check(txn(nested(txn(puts(MAX_OPS - 1)))), MAX_OPS))
                 .isNull();
         assertThat(RequestChecks.check(txn(nested(txn(puts(MAX_OPS)))), MAX_OPS))
@@ -97,7 +97,7 @@ final class RequestChecksTest {
     }
 
     @Test
-    void an_operation_that_asks_for_nothing_is_refused() {
+    void empty_operation_is_rejected() {
         assertThat(RequestChecks.check(txn(RequestOp.getDefaultInstance()), MAX_OPS))
                 .isEqualTo(ApiError.KEY_NOT_FOUND);
     }
@@ -121,14 +121,14 @@ final class RequestChecksTest {
     }
 
     @Test
-    void the_dearer_branch_counts_against_the_quota() {
+    void larger_branch_counts_against_the_quota() {
         TxnRequest request = txn(List.of(putOp("a")), List.of(putOp("b"), nested(txn(putOp("c")))));
         assertThat(RequestChecks.cost(request)).isEqualTo(2 * RequestChecks.putCost(1, 1));
         assertThat(RequestChecks.cost(txn(deleteOp("a", ""), rangeOp("a", "")))).isZero();
     }
 
     @Test
-    void a_put_is_decoded_like_the_generated_code_does() throws Exception {
+    void put_is_decoded_as_by_generated_code() throws Exception {
         byte[] request =
                 put("key", "value").setLease(-5).setPrevKv(true).build().toByteArray();
         PutCommand command = PutCommand.parse(request);

@@ -31,13 +31,13 @@ final class RequestTextTest {
     }
 
     @Test
-    void of_a_value_only_the_size_is_shown() {
+    void value_is_reduced_to_its_size() {
         assertThat(text(put("a", "secret").toBuilder().setPrevKv(true).build()))
                 .isEqualTo("key:\"a\" value_size:6 prev_kv:true");
     }
 
     @Test
-    void a_transaction_is_shown_whole_without_the_values_that_it_compares_and_writes() {
+    void transaction_is_shown_without_values() {
         RequestOp put = RequestOp.newBuilder().setRequestPut(put("a", "secret")).build();
         TxnRequest inner = TxnRequest.newBuilder().addFailure(put).build();
         TxnRequest txn = TxnRequest.newBuilder()
@@ -55,7 +55,7 @@ final class RequestTextTest {
     }
 
     @Test
-    void keys_are_text_where_they_are_and_bytes_where_not() {
+    void non_printable_bytes_are_escaped() {
         assertThat(text(put("ä\"\\\n", ""))).isEqualTo("key:\"ä\\\"\\\\\\x0a\"");
         assertThat(text(RangeRequest.newBuilder()
                         .setKey(ByteString.copyFrom(new byte[] {0, 'a', (byte) 0xff}))
@@ -65,7 +65,7 @@ final class RequestTextTest {
     }
 
     @Test
-    void a_large_request_is_cut() {
+    void large_request_is_truncated() {
         assertThat(text(put("k".repeat(1_000_000), "v"))).hasSizeLessThan(RequestText.MOST_TEXT + 100);
         TxnRequest.Builder txn = TxnRequest.newBuilder();
         for (int i = 0; i < 10_000; i++) {
@@ -91,7 +91,7 @@ final class RequestTextTest {
     }
 
     @Test
-    void a_command_is_named() {
+    void command_is_prefixed_with_its_name() {
         assertThat(RequestText.ofCommand(CommandType.PUT, put("a", "secret").toByteArray()))
                 .hasToString("put:{key:\"a\" value_size:6}");
         assertThat(RequestText.ofCommand(CommandType.LEASE_EXPIRE, new LeaseCommand(7, 0, 0).encode()))
@@ -99,7 +99,7 @@ final class RequestTextTest {
     }
 
     @Test
-    void what_is_no_request_is_shown_as_nothing() {
+    void malformed_request_yields_empty_text() {
         assertThat(new RequestText(PutRequest.parser(), new byte[] {8})).hasToString("");
     }
 }

@@ -13,7 +13,7 @@ import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import java.util.List;
 
-/** Short forms for requests in tests; {@code \0} in a range end is the open end. */
+/** Request factories for tests. A range end of {@code \0} means no upper bound. */
 final class Requests {
     private Requests() {}
 

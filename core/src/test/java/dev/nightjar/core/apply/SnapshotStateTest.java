@@ -28,7 +28,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What there is beside the keys comes with a snapshot, too. */
+/** Installing a snapshot also replaces the state other than keys. */
 class SnapshotStateTest {
     @TempDir
     Path directory;
@@ -73,7 +73,7 @@ class SnapshotStateTest {
     }
 
     @Test
-    void members_alarms_version_and_users_are_those_of_the_snapshot() throws IOException {
+    void snapshot_replaces_members_alarms_version_and_users() throws IOException {
         var _ = leader.apply(
                 CommandType.MEMBER_SET,
                 Member.newBuilder().setID(5).setName("five").build());
@@ -104,7 +104,7 @@ class SnapshotStateTest {
     }
 
     @Test
-    void leases_are_those_of_the_snapshot_with_their_keys_and_go_on_changing() throws IOException {
+    void snapshot_replaces_leases_and_their_keys() throws IOException {
         for (AppliedStore state : List.of(leader, follower)) {
             grant(state, 1, 0);
             grant(state, 2, 0);
@@ -133,7 +133,7 @@ class SnapshotStateTest {
     }
 
     @Test
-    void a_member_that_led_before_ends_no_lease_for_what_it_knew_then() throws IOException {
+    void former_leader_does_not_expire_leases_from_stale_state() throws IOException {
         for (AppliedStore state : List.of(leader, follower)) {
             grant(state, 1, 0);
         }

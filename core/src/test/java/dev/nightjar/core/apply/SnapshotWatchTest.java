@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /**
- * Random writes on one member; another one follows for a while, falls behind, gets a snapshot. Its watchers see all
- * events once and in order, or one cancel. Everything runs in one thread, and the seed says whose turn it is.
+ * Applies random writes on a leader while a follower lags and installs snapshots. The follower's watchers must receive
+ * every event once and in order, or one cancellation. Single-threaded; the seed determines the interleaving.
  */
 class SnapshotWatchTest {
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 100);
@@ -38,7 +38,7 @@ class SnapshotWatchTest {
     private int cancels;
     private long eventsAcross;
 
-    /** An event as all watchers are to get it. */
+    /** An event as watchers must receive it. */
     record Event(long revision, boolean delete, String key, String value, String previous) {
         static Event of(Change change, byte @Nullable [] previous) {
             KeyValue now = parse(change.keyValue());
@@ -68,7 +68,7 @@ class SnapshotWatchTest {
     }
 
     @Test
-    void watchers_miss_nothing_and_see_nothing_twice_when_a_snapshot_comes() {
+    void watchers_see_each_event_once_across_snapshot_installs() {
         for (int round = 0; round < ROUNDS; round++) {
             long roundSeed = seed + round;
             HostileFileSystem disk = new HostileFileSystem();
@@ -80,8 +80,8 @@ class SnapshotWatchTest {
             }
         }
         assertThat(installs).isGreaterThan(ROUNDS);
-        assertThat(cancels).as("watchers that were overtaken").isPositive();
-        assertThat(eventsAcross).as("events that only the snapshot had").isGreaterThan(ROUNDS);
+        assertThat(cancels).as("watchers canceled by compaction").isPositive();
+        assertThat(eventsAcross).as("events delivered from snapshots").isGreaterThan(ROUNDS);
     }
 
     private final class Round {

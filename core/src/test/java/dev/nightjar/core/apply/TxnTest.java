@@ -79,7 +79,7 @@ final class TxnTest {
         "1, false, true, false, true",
         "-1, false, false, true, true"
     })
-    void compares_hold_as_the_order_of_stored_and_operand_says(
+    void compare_results_follow_the_order_of_stored_value_and_operand(
             long difference, boolean equal, boolean greater, boolean less, boolean notEqual) {
         boolean[] expected = {equal, greater, less, notEqual};
         for (CompareResult result :
@@ -100,12 +100,12 @@ final class TxnTest {
 
     @ParameterizedTest
     @EnumSource(names = {"EQUAL", "GREATER", "LESS", "NOT_EQUAL"})
-    void the_value_of_a_missing_key_compares_false_whatever_is_asked(CompareResult result) {
+    void value_compare_on_a_missing_key_always_fails(CompareResult result) {
         assertThat(holds(compare("missing", CompareTarget.VALUE, result))).isFalse();
     }
 
     @Test
-    void the_numbers_of_a_missing_key_are_zero() {
+    void numeric_fields_of_a_missing_key_are_zero() {
         assertThat(holds(compare("missing", CompareTarget.VERSION, CompareResult.EQUAL)))
                 .isTrue();
         assertThat(holds(compare("missing", CompareTarget.CREATE, CompareResult.LESS)
@@ -136,7 +136,7 @@ final class TxnTest {
     }
 
     @Test
-    void inner_headers_follow_the_changes() {
+    void inner_headers_carry_the_revision_after_each_operation() {
         TxnResponse response = run(txn(deleteOp("missing", ""), putOp("x"), rangeOp("x", ""), deleteOp("a", "")))
                 .response();
         assertThat(response.getResponses(0).getResponseDeleteRange().getHeader())
@@ -150,7 +150,7 @@ final class TxnTest {
     }
 
     @Test
-    void a_nested_answer_has_an_empty_header_and_one_revision_serves_the_whole_tree() {
+    void nested_response_has_an_empty_header_and_shares_the_revision() {
         Result.Txn result = run(txn(putOp("x"), nested(txn(putOp("y"), nested(txn(putOp("z")))))));
         assertThat(result.revision()).isEqualTo(5);
         TxnResponse nested = result.response().getResponses(1).getResponseTxn();
@@ -160,7 +160,7 @@ final class TxnTest {
     }
 
     @Test
-    void nested_compares_look_at_the_state_before_the_transaction() {
+    void nested_compares_see_the_state_before_the_transaction() {
         TxnRequest nested = TxnRequest.newBuilder()
                 .addCompare(compare("x", CompareTarget.VERSION, CompareResult.EQUAL))
                 .addSuccess(putOp("was-absent"))
@@ -171,7 +171,7 @@ final class TxnTest {
     }
 
     @Test
-    void a_transaction_that_cannot_be_carried_out_whole_changes_nothing() {
+    void transaction_with_a_failing_operation_changes_nothing() {
         List<TxnRequest> failing = List.of(
                 txn(putOp("x"), op(range("a", "").setRevision(99))),
                 txn(putOp("x"), op(put("y", "v").setLease(7))),
@@ -192,7 +192,7 @@ final class TxnTest {
     }
 
     @Test
-    void a_range_at_an_old_revision_reads_that_one() {
+    void range_at_an_old_revision_returns_the_old_value() {
         TxnResponse response =
                 run(txn(putOp("a"), op(range("a", "").setRevision(2)))).response();
         assertThat(response.getResponses(1).getResponseRange().getKvs(0).getValue())
@@ -200,7 +200,7 @@ final class TxnTest {
     }
 
     @Test
-    void deletes_and_puts_tell_what_was_before() {
+    void put_returns_the_previous_value() {
         TxnResponse response = run(txn(op(put("a", "new").setPrevKv(true)))).response();
         assertThat(response.getResponses(0).getResponsePut().getPrevKv().getValue())
                 .isEqualTo(b("6"));

@@ -11,9 +11,9 @@ import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.random.RandomGenerator;
 
-/** The loop, the history reader and the clock of a watch shard, all turned by the test. */
+/** A manually driven event loop, history reader and clock for a watch shard. */
 final class WatchTurns {
-    /** Longer than a shard ever rests. */
+    /** Longer than any throttle delay. */
     private static final long LONG_NANOS = 1_000_000_000;
 
     private record Timer(long atNanos, Runnable task) {}
@@ -32,7 +32,7 @@ final class WatchTurns {
                 random);
     }
 
-    /** Runs so many tasks at most. */
+    /** Runs at most the given number of tasks. */
     void run(int tasks) {
         for (int i = 0; i < tasks && runOne(); i++) {}
     }
@@ -48,7 +48,6 @@ final class WatchTurns {
         return task != null;
     }
 
-    /** Lets time pass. */
     void pass(long nanos) {
         nowNanos += nanos;
         while (!timers.isEmpty() && timers.peek().atNanos <= nowNanos) {
@@ -56,7 +55,7 @@ final class WatchTurns {
         }
     }
 
-    /** Runs all that there is to do, also after a rest. */
+    /** Runs all tasks, including delayed ones. */
     void runAll() {
         for (int i = 0; i < 10; i++) {
             run(100_000);

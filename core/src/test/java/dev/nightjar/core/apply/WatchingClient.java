@@ -22,7 +22,7 @@ import java.util.Queue;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** A client that compares what its watches tell with the history of another member. */
+/** A watch client that verifies the responses it receives against the leader's history. */
 final class WatchingClient implements WatchSink {
     private final List<Event> history;
     private final MvccStore store;
@@ -33,15 +33,14 @@ final class WatchingClient implements WatchSink {
     private int cancels;
     private @Nullable Throwable failure;
 
-    /** One interest. */
     private static final class Watch {
         private final String key;
         private final boolean previous;
 
-        /** First revision of which the client may lack something, as far as it was told. */
+        /** The first revision that responses have not covered yet. */
         private long next;
 
-        /** It had everything up to here. */
+        /** The last revision at which the watch was known to be synced. */
         private long synced;
 
         Watch(String key, long next, boolean previous) {
@@ -55,7 +54,7 @@ final class WatchingClient implements WatchSink {
         }
     }
 
-    /** @param store of the member that is asked */
+    /** @param store the store of the watched member */
     WatchingClient(List<Event> history, MvccStore store) {
         this.history = history;
         this.store = store;
@@ -69,14 +68,14 @@ final class WatchingClient implements WatchSink {
         return Objects.requireNonNull(stream);
     }
 
-    /** Watches a key, or all if it is empty. */
+    /** Watches one key, or all keys if it is empty. */
     void watch(String key, long start, WatchOptions options) {
         creating.add(new Watch(key, start == 0 ? store.publishedRevision() + 1 : start, options.previous()));
         byte[] first = key.isEmpty() ? new byte[1] : key.getBytes(StandardCharsets.UTF_8);
         stream().create(new WatchCreate(first, new byte[key.isEmpty() ? 1 : 0], start, 0, options));
     }
 
-    /** Takes so many responses more. */
+    /** Accepts the given number of further responses. */
     void read(int responses) {
         room = responses;
         if (room > 0) {
@@ -84,7 +83,7 @@ final class WatchingClient implements WatchSink {
         }
     }
 
-    /** All that could run has run: if the client reads, nothing of what is published is lacking. */
+    /** Call when no tasks are pending: a client that is reading must have received all published events. */
     void noteSynced() {
         if (room > 0) {
             assertComplete();
@@ -100,20 +99,19 @@ final class WatchingClient implements WatchSink {
         }
     }
 
-    /** Nothing that came was wrong. */
     void assertServed() {
         if (failure != null) {
             throw new AssertionError("the stream has failed", failure);
         }
     }
 
-    /** Watches that a compaction has ended. */
+    /** Returns the number of watches canceled by compaction. */
     int cancels() {
         return cancels;
     }
 
     private Watch known(long id) {
-        return Objects.requireNonNull(watches.get(id), "there is no such watch");
+        return Objects.requireNonNull(watches.get(id), "unknown watch ID");
     }
 
     @Override
@@ -139,7 +137,7 @@ final class WatchingClient implements WatchSink {
 
     @Override
     public void canceled(long watchId, long revision) {
-        throw new AssertionError("nobody canceled " + watchId);
+        throw new AssertionError("unexpected cancellation of watch " + watchId);
     }
 
     @Override
@@ -171,7 +169,7 @@ final class WatchingClient implements WatchSink {
         for (int i = 0; i < batch.size(); i++) {
             Event expected = history.stream().filter(watch::wants).findFirst().orElseThrow();
             Event event = Event.of(batch.change(i), batch.previous(i));
-            // What a compaction has reached may have lost what was before it.
+            // The previous value of an event at or below the compacted revision may be gone.
             boolean mayLack = event.revision() <= store.compactedRevision()
                     && event.previous().isEmpty();
             assertThat(event).isEqualTo(watch.previous && !mayLack ? expected : expected.withoutPrevious());
@@ -181,17 +179,17 @@ final class WatchingClient implements WatchSink {
 
     @Override
     public void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes) {
-        throw new AssertionError("no revision here is long");
+        throw new AssertionError("unexpected chunked response");
     }
 
     @Override
     public boolean takesPart() {
-        throw new AssertionError("no revision here is long");
+        throw new AssertionError("unexpected chunked response");
     }
 
     @Override
     public void part(EventBatch batch, boolean last) {
-        throw new AssertionError("no revision here is long");
+        throw new AssertionError("unexpected chunked response");
     }
 
     @Override
@@ -199,6 +197,6 @@ final class WatchingClient implements WatchSink {
 
     @Override
     public void fail(Throwable cause) {
-        failure = cause; // what an exception says here nobody would hear
+        failure = cause; // an exception thrown here would be swallowed
     }
 }

@@ -101,18 +101,17 @@ public final class ClientServices {
                 new Authority(node, tokens, config.client().tls().clients().certAuth());
         Passwords passwords = new Passwords(config.client().auth().bcryptCost(), SecureRandom::new, node.passwords());
         SizeLimit maxSize = new SizeLimit(memberId, requests.maxRequestBytes());
-        KvService.Limits requestLimits = new KvService.Limits(maxSize, requests.maxTxnOps());
         Duration electionTimeout = config.raft().electionTimeout();
-        LeaseService leases = new LeaseService(node, headers, authority, observer, electionTimeout);
+        LeaseService leases = new LeaseService(node, headers, observer, electionTimeout);
         Predicate<String> hasLeader = method -> method.equals(KEEP_ALIVE) ? node.canRenewLeases() : node.leaderKnown();
         CallInterceptor interceptor = new CallInterceptor(node::isLearner, hasLeader, metrics::recordClientRequest);
 
         handlers = new Services(interceptor, authority, config.monitoring().slowRequestThreshold())
-                .add(new KvService(node, headers, authority, observer, requestLimits))
+                .add(new KvService(node, headers, observer, maxSize, requests.maxTxnOps()))
                 .add(new WatchServer(node, headers, observer))
                 .add(leases)
-                .add(new LockService(node, headers, leases, authority, maxSize))
-                .add(new ElectionService(node, headers, leases, authority, maxSize))
+                .add(new LockService(node, headers, leases, maxSize))
+                .add(new ElectionService(node, headers, leases, maxSize))
                 .add(new AuthService(node, headers, observer, tokens, passwords, maxSize))
                 .add(new MaintenanceService(node, headers, config.maxThrottleDelay()))
                 .add(new ClusterService(node, headers, config.cluster().changes(), InstantSource.system(), observer))

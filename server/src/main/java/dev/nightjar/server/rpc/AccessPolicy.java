@@ -10,38 +10,45 @@ import dev.nightjar.core.auth.Caller;
 import io.grpc.Status;
 import org.jspecify.annotations.Nullable;
 
-/**
- * What a method requires of its callers, whatever the request.
- *
- * @param need who may call
- * @param freshness how recent the auth state must be to admit a caller
- * @param unknownCode whether errors have code Unknown, as in etcd's lock and election services
- */
-record AccessPolicy(Need need, Freshness freshness, boolean unknownCode) {
-    /** Authenticate. */
-    static final AccessPolicy LOGIN = new AccessPolicy(Need.IGNORED, Freshness.LINEARIZABLE, false);
-
-    static final AccessPolicy ANYONE = new AccessPolicy(Need.ANYONE, Freshness.LOCAL, false);
-    static final AccessPolicy USER = new AccessPolicy(Need.USER, Freshness.LOCAL, false);
-    static final AccessPolicy ROOT = new AccessPolicy(Need.ROOT, Freshness.LOCAL, false);
-
+/** What a method requires of its callers, independent of the request. */
+public enum AccessPolicy {
+    /** For Authenticate, which ignores existing credentials. */
+    LOGIN(Need.IGNORED, Freshness.LINEARIZABLE, false),
+    ANYONE(Need.ANYONE, Freshness.LOCAL, false),
+    USER(Need.USER, Freshness.LOCAL, false),
+    ROOT(Need.ROOT, Freshness.LOCAL, false),
     /** For proposals whose apply step does not check the caller. */
-    static final AccessPolicy USER_PROPOSAL = new AccessPolicy(Need.USER, Freshness.LINEARIZABLE, false);
-
+    USER_PROPOSAL(Need.USER, Freshness.LINEARIZABLE, false),
     /** For administrative proposals: their apply step does not check whether a token was revoked. */
-    static final AccessPolicy ROOT_PROPOSAL = new AccessPolicy(Need.ROOT, Freshness.LINEARIZABLE, false);
-
+    ROOT_PROPOSAL(Need.ROOT, Freshness.LINEARIZABLE, false),
     /** For maintenance that has to work without a quorum. */
-    static final AccessPolicy ROOT_MAINTENANCE = new AccessPolicy(Need.ROOT, Freshness.BEST_EFFORT, false);
-
-    /** For methods of the lock and election services. */
-    static final AccessPolicy LOCK = new AccessPolicy(Need.USER, Freshness.LOCAL, true);
-
+    ROOT_MAINTENANCE(Need.ROOT, Freshness.BEST_EFFORT, false),
+    /** For the lock and election services. */
+    LOCK(Need.USER, Freshness.LOCAL, true),
     /** For methods of the lock and election services that may grant a lease. */
-    static final AccessPolicy LOCK_WITH_LEASE = new AccessPolicy(Need.USER, Freshness.LINEARIZABLE, true);
+    LOCK_WITH_LEASE(Need.USER, Freshness.LINEARIZABLE, true);
 
-    enum Need {
-        /** Credentials are not looked at. */
+    private final Need need;
+    private final Freshness freshness;
+    private final boolean unknownCode;
+
+    /** @param unknownCode whether errors have code Unknown, as in etcd's lock and election services */
+    AccessPolicy(Need need, Freshness freshness, boolean unknownCode) {
+        this.need = need;
+        this.freshness = freshness;
+        this.unknownCode = unknownCode;
+    }
+
+    boolean ignoresCredentials() {
+        return need == Need.IGNORED;
+    }
+
+    Freshness freshness() {
+        return freshness;
+    }
+
+    private enum Need {
+        /** Credentials are not checked. */
         IGNORED,
         /** Credentials are optional, but must be valid if present. */
         ANYONE,
@@ -49,10 +56,11 @@ record AccessPolicy(Need need, Freshness freshness, boolean unknownCode) {
         ROOT
     }
 
+    /** How recent the auth state must be to admit a caller. */
     enum Freshness {
-        /** The member's own state is enough. */
+        /** The member's local state is sufficient. */
         LOCAL,
-        /** After a read barrier if the cluster provides one quickly, else by the member's own state. */
+        /** After a read barrier if one completes quickly, otherwise by local state. */
         BEST_EFFORT,
         /** Only after a read barrier. */
         LINEARIZABLE

@@ -7,12 +7,20 @@ package dev.nightjar.server.rpc;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.RequestPermissions;
+import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import org.jspecify.annotations.Nullable;
 
-/** How a handler checks the caller of its call. Used on the call's event loop. */
+/** Lets a handler check the caller of its call. Confined to the call's event loop. */
 public interface Authorization {
-    /** What a request needs beyond the {@link AccessPolicy} of its method. */
+
+    /** Starts the handler of an authorized call. */
+    @FunctionalInterface
+    interface Handler {
+        RawCall.Listener start(RawCall call, Authorization authorization);
+    }
+
+    /** A permission that a request needs in addition to the {@link AccessPolicy} of its method. */
     @FunctionalInterface
     interface Check {
         Check NONE = permissions -> null;
@@ -26,7 +34,7 @@ public interface Authorization {
     @Nullable
     ApiError check(Check check);
 
-    /** The caller as of the last {@link #check}. */
+    /** Returns the caller as of the last {@link #check}. */
     Caller caller();
 
     /**
@@ -38,6 +46,6 @@ public interface Authorization {
      */
     boolean retryAfterBarrier(boolean needsQuorum);
 
-    /** The status that the method reports for an error of {@link #check}. */
+    /** Returns the status that the method reports for an error of {@link #check}. */
     Status status(ApiError error);
 }

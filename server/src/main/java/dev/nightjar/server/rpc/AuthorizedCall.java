@@ -8,7 +8,9 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.auth.AuthView;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.server.rpc.AccessPolicy.Freshness;
-import dev.nightjar.server.rpc.AuthBarrier.Wait;
+import dev.nightjar.server.rpc.Authority.AuthBarrier.Wait;
+import dev.nightjar.server.rpc.Authority.CallCredentials;
+import dev.nightjar.server.rpc.Authorization.Handler;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import io.grpc.Metadata;
@@ -22,30 +24,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stands between the transport and the handler of a call, and authorizes each message before the handler parses it.
- * Owned by the call's event loop.
+ * Authorizes each message of a call before the handler parses it. Confined to the call's event loop.
  *
- * <p>This member may be behind the one that acknowledged a login or a change of permissions. A message therefore waits
- * for at most one read barrier, and is checked again after it, if
+ * <p>This member may lag behind the one that acknowledged a login or a permission change. A message therefore waits for
+ * at most one read barrier, and is checked again after it, if
  *
  * <ul>
- *   <li>the member's own state would refuse it,
+ *   <li>local state would reject it,
  *   <li>its token comes from a login that has not been applied here, or
- *   <li>the method's {@link AccessPolicy} does not accept the member's own state.
+ *   <li>the method's {@link AccessPolicy} requires fresher state.
  * </ul>
  *
- * Reading is paused meanwhile, so a call holds one message at most. Calls with a single request are also checked when
- * their headers arrive, which refuses most unauthenticated callers before their message is assembled. Bidirectional
- * streams are never refused here: their handlers report errors per message, as etcd does.
+ * <p>Reading is paused meanwhile, so a call holds at most one message. Calls with a single request are also checked
+ * when their headers arrive, which rejects most unauthenticated callers before their message is assembled.
+ * Bidirectional streams are never rejected here: their handlers report errors per message, as etcd does.
  */
 final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, Authorization {
     private static final Logger LOG = LoggerFactory.getLogger(AuthorizedCall.class);
-
-    /** Starts the handler of a call. */
-    @FunctionalInterface
-    interface Handler {
-        RawCall.Listener start(RawCall call, Authorization authorization);
-    }
 
     private final RawCall transport;
     private final Authority authority;
@@ -61,7 +56,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     /** Whether the current message fails if its barrier does. */
     private boolean needsQuorum;
 
-    /** The message that waits; a heap copy, so that it pins no network buffer. */
+    /** The message that waits for the barrier; a heap copy, so that it pins no network buffer. */
     private byte @Nullable [] held;
 
     private boolean paused;
@@ -94,7 +89,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         this.handler = handler;
     }
 
-    /** For a method with one request message. The handler starts when that is authorized. */
+    /** Wraps the handler of a method with one request message. The handler starts once the request is authorized. */
     static RawHandler singleRequest(Authority authority, AccessPolicy policy, Handler handler) {
         return (call, headers) -> {
             AuthorizedCall authorized = new AuthorizedCall(call, headers, authority, policy, false, handler);
@@ -103,7 +98,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         };
     }
 
-    /** For a bidirectional stream. The handler starts at once and has to {@link #check} each message. */
+    /** Wraps the handler of a bidirectional stream. The handler starts at once and must {@link #check} each message. */
     static RawHandler bidirectional(Authority authority, Handler handler) {
         return (call, headers) -> {
             AuthorizedCall authorized = new AuthorizedCall(call, headers, authority, AccessPolicy.USER, true, handler);
@@ -145,7 +140,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         return error == null ? check.apply(authority.permissions(view, current)) : error;
     }
 
-    /** Gives the connection its full share of the request budget if the caller is a current user, or need not be. */
+    /** Gives the connection its full share of the request budget if the caller is a valid user or auth is disabled. */
     private void markConnection(AuthView view, @Nullable Caller current) {
         if (current != null && view.checkUser(current) == null && view.checkNotRevoked(current) == null) {
             markAuthenticated();
@@ -192,7 +187,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         if (barrier == Barrier.PENDING) {
             held = ByteBufUtil.getBytes(message); // the gateway may have parsed it before it started the call
         } else if (listener != null && !bidirectional) {
-            listener.onMessage(message); // one too many, which the handler reports
+            listener.onMessage(message); // an extra message, which the handler rejects
         } else {
             barrier = Barrier.NOT_STARTED;
             barrierError = null;
@@ -203,8 +198,8 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     private void admit(ByteBuf message) {
         ApiError error = bidirectional ? null : check(Check.NONE);
         AuthView view = authority.view();
-        boolean login = policy.need() == AccessPolicy.Need.IGNORED;
-        // Clusters that never had a root user do not pay for barriers.
+        boolean login = policy.ignoresCredentials();
+        // Clusters that never had a root user skip the barrier.
         boolean confirm = error == null && policy.freshness() != Freshness.LOCAL && (login || view.hasRootUser());
         needsQuorum |= confirm && policy.freshness() == Freshness.LINEARIZABLE;
         if (barrier == Barrier.NOT_STARTED) {
@@ -270,9 +265,10 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         if (paused) {
             try {
                 resume();
-            } catch (RuntimeException | Error e) { // the transport does this for messages that it delivers itself
+            } catch (RuntimeException
+                    | Error e) { // the transport handles failures only for messages that it delivers itself
                 LOG.atError().setCause(e).log("a call failed");
-                refuse(statusOf(e, UnaryCall.BROKEN));
+                refuse(statusOf(e, Errors.INTERNAL_ERROR));
             }
         }
     }

@@ -58,7 +58,7 @@ final class BoundedMarshaller<T> implements MethodDescriptor.Marshaller<T> {
             }
             return generated.getMessageClass().cast(request);
         } catch (IOException e) {
-            throw Messages.malformed(e).asRuntimeException();
+            throw Errors.malformed(e).asRuntimeException();
         }
     }
 }

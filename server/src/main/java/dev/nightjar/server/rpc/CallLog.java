@@ -6,13 +6,14 @@ package dev.nightjar.server.rpc;
 
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
-import com.google.protobuf.Message;
-import com.google.protobuf.Parser;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.api.etcdserverpb.DeleteRangeResponse;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.RequestText;
 import dev.nightjar.wire.RawCall;
@@ -26,110 +27,99 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells the log of the calls of one unary method: of each at level debug, of the slow ones as a warning. Values, and
- * all that is no request for keys, stay out of it. Immutable; called on the loops.
+ * Logs the calls of one unary method like etcd's {@code logUnaryRequestStats}: slow calls as warnings, and all calls
+ * at debug level. Only KV requests are shown, and without their values.
  *
- * @param method its full name
- * @param slowNanos what takes longer is slow
- * @param everyCall whether there is a line for each call
+ * @param method the full method name
  */
-record CallLog(String method, long slowNanos, boolean everyCall) {
+record CallLog(String method, long slowNanos, boolean debug) {
+
     private static final Logger LOG = LoggerFactory.getLogger(CallLog.class);
 
-    private static final int RANGE_COUNT = 4;
-    private static final int DELETED = 2;
-    private static final int SUCCEEDED = 2;
-
-    /** Number and size of what was asked and answered; -1 where nobody is told. */
-    private record Figures(long asked, long askedBytes, long answered, long answeredBytes, Object content) {
-        static final Figures NONE = new Figures(-1, -1, -1, -1, "");
+    /** Counts and sizes are -1 for methods that do not report them. */
+    private record Stats(long requestCount, long requestSize, long responseCount, long responseSize, Object content) {
+        static final Stats NONE = new Stats(-1, -1, -1, -1, "");
     }
 
-    static CallLog of(String method, Duration slow) {
-        return new CallLog(method, slow.toNanos(), LOG.isDebugEnabled());
+    static CallLog of(String method, Duration slowThreshold) {
+        return new CallLog(method, slowThreshold.toNanos(), LOG.isDebugEnabled());
     }
 
-    /** Whether a call that took so long is told of. */
-    boolean tells(long nanos) {
-        return everyCall || nanos > slowNanos;
+    boolean isEnabled(long nanos) {
+        return debug || nanos > slowNanos;
     }
 
     /**
-     * A call is over.
+     * Logs a completed call.
      *
-     * @param request null if there was none, or if it is none of the log's business
-     * @param answer the message, or those parts of it that are not key-values; null if the call failed
-     * @param answerBytes length of the whole message
+     * @param request null if there was none or it must not be logged
+     * @param response the message or at least its scalar fields; null if the call failed
+     * @param responseSize the size of the whole message
      */
-    void ended(RawCall call, long nanos, byte @Nullable [] request, @Nullable ByteBuffer answer, long answerBytes) {
-        Figures figures = request == null ? Figures.NONE : figures(request, answer, answerBytes);
+    void log(RawCall call, long nanos, byte @Nullable [] request, @Nullable ByteBuffer response, long responseSize) {
+        Stats stats = request == null ? Stats.NONE : stats(request, response, responseSize);
+        String address = String.valueOf(call.remoteAddress());
         (nanos > slowNanos ? LOG.atWarn() : LOG.atDebug())
                 .addKeyValue("start time", Instant.now().minusNanos(nanos))
                 .addKeyValue("time spent", Duration.ofNanos(nanos))
-                .addKeyValue("remote", address(call))
+                .addKeyValue("remote", address.startsWith("/") ? address.substring(1) : address)
                 .addKeyValue("response type", "/" + method)
-                .addKeyValue("request count", figures.asked)
-                .addKeyValue("request size", figures.askedBytes)
-                .addKeyValue("response count", figures.answered)
-                .addKeyValue("response size", figures.answeredBytes)
-                .addKeyValue("request content", figures.content)
+                .addKeyValue("request count", stats.requestCount)
+                .addKeyValue("request size", stats.requestSize)
+                .addKeyValue("response count", stats.responseCount)
+                .addKeyValue("response size", stats.responseSize)
+                .addKeyValue("request content", stats.content)
                 .log("request stats");
     }
 
-    private static String address(RawCall call) {
-        String address = String.valueOf(call.remoteAddress());
-        return address.startsWith("/") ? address.substring(1) : address;
-    }
-
-    private Figures figures(byte[] request, @Nullable ByteBuffer answer, long answerBytes) {
+    private Stats stats(byte[] request, @Nullable ByteBuffer response, long responseSize) {
         return switch (method) {
-            case "etcdserverpb.KV/Range" ->
-                figures(0, request, number(answer, RANGE_COUNT), answerBytes, RangeRequest.parser());
-            case "etcdserverpb.KV/Put" -> figures(1, request, 0, answerBytes, PutRequest.parser());
-            case "etcdserverpb.KV/DeleteRange" ->
-                figures(0, request, number(answer, DELETED), answerBytes, DeleteRangeRequest.parser());
-            case "etcdserverpb.KV/Txn" -> transaction(request, number(answer, SUCCEEDED) != 0, answerBytes);
-            default -> Figures.NONE;
+            case "etcdserverpb.KV/Range" -> {
+                long count = varintField(response, RangeResponse.COUNT_FIELD_NUMBER);
+                yield new Stats(
+                        0, request.length, count, responseSize, new RequestText(RangeRequest.parser(), request));
+            }
+            case "etcdserverpb.KV/Put" ->
+                new Stats(1, request.length, 0, responseSize, new RequestText(PutRequest.parser(), request));
+            case "etcdserverpb.KV/DeleteRange" -> {
+                long deleted = varintField(response, DeleteRangeResponse.DELETED_FIELD_NUMBER);
+                RequestText text = new RequestText(DeleteRangeRequest.parser(), request);
+                yield new Stats(0, request.length, deleted, responseSize, text);
+            }
+            case "etcdserverpb.KV/Txn" ->
+                txnStats(request, varintField(response, TxnResponse.SUCCEEDED_FIELD_NUMBER) != 0, responseSize);
+            default -> Stats.NONE;
         };
     }
 
-    private static Figures figures(
-            long asked, byte[] request, long answered, long answerBytes, Parser<? extends Message> parser) {
-        return new Figures(asked, request.length, answered, answerBytes, new RequestText(parser, request));
-    }
-
-    /** Of a transaction those requests count that were carried out. */
-    private static Figures transaction(byte[] request, boolean succeeded, long answerBytes) {
+    /** Counts only the operations of the executed branch. */
+    private static Stats txnStats(byte[] request, boolean succeeded, long responseSize) {
         try {
             TxnRequest txn = ProtoParser.parse(TxnRequest.parser(), request);
-            List<RequestOp> done = succeeded ? txn.getSuccessList() : txn.getFailureList();
-            return new Figures(
-                    done.size(),
-                    done.stream().mapToLong(RequestOp::getSerializedSize).sum(),
-                    0,
-                    answerBytes,
-                    new RequestText(TxnRequest.parser(), request));
+            List<RequestOp> ops = succeeded ? txn.getSuccessList() : txn.getFailureList();
+            long size = ops.stream().mapToLong(RequestOp::getSerializedSize).sum();
+            return new Stats(ops.size(), size, 0, responseSize, new RequestText(TxnRequest.parser(), request));
         } catch (InvalidProtocolBufferException e) {
-            return Figures.NONE;
+            return Stats.NONE;
         }
     }
 
-    /** A number in the answer; 0 if it is not there. */
-    private static long number(@Nullable ByteBuffer answer, int field) {
-        if (answer == null) {
+    /** Returns 0 if the field is absent. */
+    private static long varintField(@Nullable ByteBuffer response, int fieldNumber) {
+        if (response == null) {
             return 0;
         }
         try {
-            CodedInputStream in = CodedInputStream.newInstance(answer);
+            CodedInputStream in = CodedInputStream.newInstance(response);
             for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
-                if (tag == field << 3) {
+                if (tag == fieldNumber << 3) {
                     return in.readInt64();
                 }
                 var _ = in.skipField(tag);
             }
             return 0;
         } catch (IOException e) {
-            return 0; // it is compressed
+            return 0; // the response is compressed
         }
     }
 }

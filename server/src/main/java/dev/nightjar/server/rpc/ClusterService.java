@@ -4,7 +4,8 @@
  */
 package dev.nightjar.server.rpc;
 
-import com.google.protobuf.MessageLite;
+import com.google.protobuf.Message;
+import dev.nightjar.api.etcdserverpb.ClusterGrpc;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.etcdserverpb.MemberAddRequest;
 import dev.nightjar.api.etcdserverpb.MemberAddResponse;
@@ -26,160 +27,129 @@ import dev.nightjar.server.config.MemberIds;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
 import dev.nightjar.server.node.Node;
-import io.netty.buffer.ByteBuf;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The Cluster service. The member that receives a change applies {@code --strict-reconfig-check} to it, as in etcd; the
- * leader and the registry check the rest. Runs on the calls' loops.
+ * The Cluster service. As in etcd, the member that receives a change applies {@code --strict-reconfig-check} to it. The
+ * leader and the member registry check everything else.
  */
-public final class ClusterService {
-    private static final Logger LOG = LoggerFactory.getLogger(ClusterService.class);
+public final class ClusterService implements Services.Service {
 
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterService.class);
     private static final long RECHECK_MILLIS = 50;
 
     /** One of the checks of {@link StrictReconfiguration}. */
     private interface StrictRule {
         @Nullable
-        ApiError check(StrictReconfiguration state);
+        ApiError check(StrictReconfiguration cluster);
     }
 
     private final Node node;
     private final HeaderWriter headers;
-    private final ServerConfig.Changes rules;
+    private final ServerConfig.Changes config;
     private final InstantSource clock;
     private final RequestObserver observer;
 
-    /** @param clock makes the ids of new members differ */
+    /** @param clock an input to the IDs of new members */
     public ClusterService(
             Node node,
             HeaderWriter headers,
-            ServerConfig.Changes rules,
+            ServerConfig.Changes config,
             InstantSource clock,
             RequestObserver observer) {
-        this.observer = observer;
         this.node = node;
         this.headers = headers;
-        this.rules = rules;
+        this.config = config;
         this.clock = clock;
+        this.observer = observer;
     }
 
-    /** {@code Cluster.MemberList}; after a read barrier if the client wants the list linearizable. */
-    void memberList(UnaryCall call, ByteBuf message) {
-        MemberListRequest request = call.parse(MemberListRequest.parser(), message);
-        if (request == null) {
-            return;
-        }
-        if (request.getLinearizable()) {
-            call.afterReadBarrier(node, () -> replyMembers(call));
-        } else {
-            replyMembers(call);
-        }
+    @Override
+    public void register(Services registry) {
+        registry.unary(ClusterGrpc.getMemberListMethod(), AccessPolicy.USER, this::memberList);
+        registry.unary(ClusterGrpc.getMemberAddMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberAdd);
+        registry.unary(ClusterGrpc.getMemberRemoveMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberRemove);
+        registry.unary(ClusterGrpc.getMemberUpdateMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberUpdate);
+        registry.unary(ClusterGrpc.getMemberPromoteMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberPromote);
     }
 
-    private void replyMembers(UnaryCall call) {
-        MemberListResponse response = MemberListResponse.newBuilder()
+    private void memberList(UnaryCall call, MemberListRequest request) {
+        Runnable respond = () -> call.respond(MemberListResponse.newBuilder()
                 .setHeader(header())
                 .addAllMembers(node.members().all())
-                .build();
-        call.reply(Messages.frame(call.raw(), response));
+                .build());
+        if (request.getLinearizable()) {
+            call.afterReadBarrier(node, respond);
+        } else {
+            respond.run();
+        }
     }
 
-    /** {@code Cluster.MemberAdd}; the member need not run yet. */
-    void memberAdd(UnaryCall call, ByteBuf message) {
-        MemberAddRequest request = call.parse(MemberAddRequest.parser(), message);
-        if (request == null) {
-            return;
-        }
+    private void memberAdd(UnaryCall call, MemberAddRequest request) {
         List<ServerUrl> urls;
         try {
             urls = ServerUrl.parseAll(request.getPeerURLsList());
         } catch (ConfigException e) {
-            LOG.debug("a member with such URLs cannot be added", e);
+            LOG.debug("invalid peer URLs for a new member", e);
             call.fail(ApiError.MEMBER_URLS_INVALID);
             return;
         }
         Member added = Member.newBuilder()
-                .setID(newId(urls).value())
+                .setID(newMemberId(urls).value())
                 .addAllPeerURLs(ServerUrl.texts(urls))
                 .setIsLearner(request.getIsLearner())
                 .build();
         change(
                 call,
-                strict -> strict.add(request.getIsLearner()),
-                new MemberChange(MemberChange.Kind.ADD, added, rules.maxLearners()),
+                cluster -> cluster.add(request.getIsLearner()),
+                new MemberChange(MemberChange.Kind.ADD, added, config.maxLearners()),
                 members -> MemberAddResponse.newBuilder()
                         .setHeader(header())
                         .setMember(added)
-                        .addAllMembers(members)
-                        .build());
+                        .addAllMembers(members));
     }
 
-    /** That of a member which was removed within the same second is not to be had again. */
-    private MemberId newId(List<ServerUrl> urls) {
-        long second = clock.instant().getEpochSecond();
-        MemberId id = MemberIds.memberId(urls, Long.toString(second));
-        while (node.members().removed().containsKey(id.value())) {
-            second++;
-            id = MemberIds.memberId(urls, Long.toString(second));
+    /** Skips the IDs of removed members, which would recur if a member is re-added within the same second. */
+    private MemberId newMemberId(List<ServerUrl> urls) {
+        for (long second = clock.instant().getEpochSecond(); ; second++) {
+            MemberId id = MemberIds.memberId(urls, Long.toString(second));
+            if (!node.members().removed().containsKey(id.value())) {
+                return id;
+            }
         }
-        return id;
     }
 
-    /** {@code Cluster.MemberRemove}; for ever. */
-    void memberRemove(UnaryCall call, ByteBuf message) {
-        MemberRemoveRequest request = call.parse(MemberRemoveRequest.parser(), message);
-        if (request == null) {
-            return;
-        }
+    private void memberRemove(UnaryCall call, MemberRemoveRequest request) {
         change(
                 call,
-                strict -> strict.remove(new MemberId(request.getID())),
+                cluster -> cluster.remove(new MemberId(request.getID())),
                 changeOf(MemberChange.Kind.REMOVE, request.getID(), List.of()),
-                members -> MemberRemoveResponse.newBuilder()
-                        .setHeader(header())
-                        .addAllMembers(members)
-                        .build());
+                members -> MemberRemoveResponse.newBuilder().setHeader(header()).addAllMembers(members));
     }
 
-    /** {@code Cluster.MemberUpdate}: changes where the other members find one. */
-    void memberUpdate(UnaryCall call, ByteBuf message) {
-        MemberUpdateRequest request = call.parse(MemberUpdateRequest.parser(), message);
-        if (request == null) {
-            return;
-        }
+    private void memberUpdate(UnaryCall call, MemberUpdateRequest request) {
         change(
                 call,
                 _ -> null,
                 changeOf(MemberChange.Kind.UPDATE, request.getID(), request.getPeerURLsList()),
-                members -> MemberUpdateResponse.newBuilder()
-                        .setHeader(header())
-                        .addAllMembers(members)
-                        .build());
+                members -> MemberUpdateResponse.newBuilder().setHeader(header()).addAllMembers(members));
     }
 
-    /** {@code Cluster.MemberPromote}: makes a learner a voter, once the leader says that it is ready. */
-    void memberPromote(UnaryCall call, ByteBuf message) {
-        MemberPromoteRequest request = call.parse(MemberPromoteRequest.parser(), message);
-        if (request == null) {
-            return;
-        }
-        long id = request.getID();
-        Member listed = node.members().find(id);
+    private void memberPromote(UnaryCall call, MemberPromoteRequest request) {
+        Member member = node.members().find(request.getID());
         change(
                 call,
-                strict -> listed != null && listed.getIsLearner() ? strict.promote() : null,
-                changeOf(MemberChange.Kind.PROMOTE, id, List.of()),
-                members -> MemberPromoteResponse.newBuilder()
-                        .setHeader(header())
-                        .addAllMembers(members)
-                        .build());
+                cluster -> member != null && member.getIsLearner() ? cluster.promote() : null,
+                changeOf(MemberChange.Kind.PROMOTE, request.getID(), List.of()),
+                members ->
+                        MemberPromoteResponse.newBuilder().setHeader(header()).addAllMembers(members));
     }
 
     private static MemberChange changeOf(MemberChange.Kind kind, long id, List<String> peerUrls) {
@@ -187,62 +157,61 @@ public final class ClusterService {
                 kind, Member.newBuilder().setID(id).addAllPeerURLs(peerUrls).build(), 0);
     }
 
-    /** What {@code --strict-reconfig-check} says after the given time, if no connection changes until then. */
+    /** Evaluates the strict check as it will be after the given time, if no connection changes until then. */
     private @Nullable ApiError check(StrictRule rule, long afterNanos) {
-        return rules.strict()
-                ? rule.check(new StrictReconfiguration(
-                        node.members().all(),
-                        node.identity().memberId(),
-                        node::connectedSinceNanos,
-                        System.nanoTime() + afterNanos))
-                : null;
+        if (!config.strict()) {
+            return null;
+        }
+        return rule.check(new StrictReconfiguration(
+                node.members().all(),
+                node.identity().memberId(),
+                node::connectedSinceNanos,
+                System.nanoTime() + afterNanos));
     }
 
     private void change(
-            UnaryCall call, StrictRule rule, MemberChange change, Function<List<Member>, MessageLite> answer) {
-        ApiError refused = check(rule, 0);
-        if (refused != null && check(rule, StrictReconfiguration.CONNECT_GRACE_NANOS) == null) {
-            Runnable again = () -> {
+            UnaryCall call, StrictRule rule, MemberChange change, Function<List<Member>, Message.Builder> response) {
+        ApiError error = check(rule, 0);
+        if (error != null && check(rule, StrictReconfiguration.CONNECT_GRACE_NANOS) == null) {
+            Runnable retry = () -> {
                 if (call.reauthorize()) {
-                    change(call, rule, change, answer);
+                    change(call, rule, change, response);
                 }
             };
-            var _ = call.raw().loop().schedule(() -> call.step(again), RECHECK_MILLIS, TimeUnit.MILLISECONDS);
+            var _ = call.loop().schedule(() -> call.runStep(retry), RECHECK_MILLIS, TimeUnit.MILLISECONDS);
             return;
         }
-        if (refused != null) {
+        if (error != null) {
             LOG.atWarn()
                     .addKeyValue("change", change.kind())
                     .addKeyValue("member-id", Long.toHexString(change.member().getID()))
-                    .addKeyValue("error", refused.text())
-                    .log("rejecting a change of members");
-            tell(change, refused);
-            call.fail(refused);
+                    .addKeyValue("error", error.text())
+                    .log("rejecting membership change");
+            recordPromotion(change, error);
+            call.fail(error);
             return;
         }
-        var _ = node.changeMembers(change)
-                .whenCompleteAsync(
-                        (result, failure) -> call.step(() -> {
-                            if (result instanceof Result.MembersChanged changed) {
-                                tell(change, null);
-                                call.reply(Messages.frame(call.raw(), answer.apply(changed.members())));
-                            } else if (result instanceof Result.Failed failed) {
-                                tell(change, failed.error());
-                                call.fail(failed.error());
-                            } else {
-                                throw new IllegalStateException("a membership change ended with " + result, failure);
-                            }
-                        }),
-                        call.raw().loop());
+        BiConsumer<Result, Throwable> onComplete = (result, failure) -> call.runStep(() -> {
+            if (result instanceof Result.MembersChanged changed) {
+                recordPromotion(change, null);
+                call.respond(response.apply(changed.members()).build());
+            } else if (result instanceof Result.Failed failed) {
+                recordPromotion(change, failed.error());
+                call.fail(failed.error());
+            } else {
+                throw new IllegalStateException("unexpected result of a membership change: " + result, failure);
+            }
+        });
+        var _ = node.changeMembers(change).whenCompleteAsync(onComplete, call.loop());
     }
 
-    private void tell(MemberChange change, @Nullable ApiError error) {
+    private void recordPromotion(MemberChange change, @Nullable ApiError error) {
         if (change.kind() == MemberChange.Kind.PROMOTE) {
             observer.promoted(error);
         }
     }
 
-    /** Headers of this service carry no revision. */
+    /** As in etcd, the headers of this service carry no revision. */
     private ResponseHeader header() {
         return headers.message(0);
     }

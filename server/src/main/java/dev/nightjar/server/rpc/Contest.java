@@ -19,6 +19,7 @@ import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Access;
+import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.RangeQuery;
@@ -35,294 +36,264 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongFunction;
+import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The queue behind a lock or an election, kept in keys as etcd's clients keep it, so that they can stand in the same
- * one. Stateless; on the calls' loops.
+ * The queue behind a lock or an election. It uses the same keys as etcd's {@code concurrency} package, so clients of
+ * both can wait in one queue. Stateless.
  *
  * <pre>
- *   name/694d5765fc71500b   create revision 7   the first: has the lock, or leads
- *   name/694d5765fc715012   create revision 9   waits until the key before it is gone
+ *   name/694d5765fc71500b   create revision 7   the head: holds the lock, or is the leader
+ *   name/694d5765fc715012   create revision 9   waits until the preceding key is deleted
  * </pre>
  *
- * <p>A key's last part is the lease that it is attached to: whoever goes away without a word leaves the queue with it.
+ * <p>Each key ends in the ID of the lease that it is attached to, so a crashed client leaves the queue when its lease
+ * expires.
  */
 final class Contest {
-    private static final byte[] NO_END = {};
 
-    /** A transaction here compares once and does one thing. */
-    private static final int MOST_OPERATIONS = 1;
+    /** Each transaction here has one compare and one operation. */
+    private static final int MAX_TXN_OPS = 1;
 
-    /** Of the lease that is made for a client that names none, and that nobody renews. */
-    private static final long LEASE_TTL_SECONDS = 60;
+    /** The TTL of the lease that is granted if the client names none. That lease is never renewed. */
+    private static final long DEFAULT_TTL_SECONDS = 60;
 
     /** A waiting call holds its name in the request, its key, its queries, its watch and the store's index. */
     static final int NAME_COPIES = 8;
 
+    /** A key in the queue. The create revision is 0 for a key that does not exist yet. */
+    record Entry(ByteString key, long lease, long createRevision) {
+
+        /** Returns a transaction that sets the value if the key still has this create revision. */
+        TxnRequest put(ByteString value) {
+            PutRequest.Builder put =
+                    PutRequest.newBuilder().setKey(key).setValue(value).setLease(lease);
+            return ifUnchanged(RequestOp.newBuilder().setRequestPut(put));
+        }
+
+        /** Returns a transaction that deletes the key if it still has this create revision. */
+        TxnRequest delete() {
+            return ifUnchanged(RequestOp.newBuilder()
+                    .setRequestDeleteRange(DeleteRangeRequest.newBuilder().setKey(key)));
+        }
+
+        private TxnRequest ifUnchanged(RequestOp.Builder operation) {
+            Compare.Builder compare = Compare.newBuilder()
+                    .setKey(key)
+                    .setTarget(Compare.CompareTarget.CREATE)
+                    .setResult(Compare.CompareResult.EQUAL)
+                    .setCreateRevision(createRevision);
+            return TxnRequest.newBuilder()
+                    .addCompare(compare)
+                    .addSuccess(operation)
+                    .build();
+        }
+    }
+
     private final Node node;
     private final LeaseService leases;
-    private final Authority authority;
     private final SizeLimit maxSize;
 
-    Contest(Node node, LeaseService leases, Authority authority, SizeLimit maxSize) {
-        this.maxSize = maxSize;
+    Contest(Node node, LeaseService leases, SizeLimit maxSize) {
         this.node = node;
         this.leases = leases;
-        this.authority = authority;
+        this.maxSize = maxSize;
     }
 
-    /** A key in the queue, by the revision that made it, and the lease that it is attached to. */
-    record Place(ByteString key, long lease, long createRevision) {}
-
-    /** A client has its place; {@code revision} was the store's when it asked for one. */
-    interface Entered {
-        void entered(Place place, long revision);
+    /** Returns the range of a queue's keys; "0" is the successor of "/". */
+    static RangeQuery allEntries(ByteString name) {
+        return RangeQuery.range(
+                append(name, "/").toByteArray(), append(name, "0").toByteArray());
     }
 
-    /** Where the keys of a name begin. */
-    static ByteString prefix(ByteString name) {
-        return name.concat(ByteString.copyFromUtf8("/"));
-    }
-
-    /** The end of the range of a name's keys: "0" follows on "/". */
-    static ByteString prefixEnd(ByteString name) {
-        return name.concat(ByteString.copyFromUtf8("0"));
-    }
-
-    private static ByteString key(ByteString name, long lease) {
+    private static Entry newEntry(ByteString name, long lease) {
         String id = lease < 0 ? "-" + Long.toHexString(-lease) : Long.toHexString(lease);
-        return prefix(name).concat(ByteString.copyFromUtf8(id));
+        return new Entry(append(name, "/" + id), lease, 0);
     }
 
-    /** Any error as etcd's own client in these services hands it on: its text, without its code. */
-    static void fail(UnaryCall call, ApiError error) {
-        fail(call, error.text());
+    private static ByteString append(ByteString name, String suffix) {
+        return name.concat(ByteString.copyFromUtf8(suffix));
     }
 
+    static Authorization.Check readPermission(ByteString name) {
+        return permissions -> {
+            RangeQuery range = allEntries(name);
+            return permissions.view().checkKeys(permissions.caller(), Access.READ, range.key(), range.end());
+        };
+    }
+
+    /** Fails with code Unknown: etcd implements these services with an internal client, which drops the code. */
     static void fail(UnaryCall call, String text) {
         call.finish(Status.UNKNOWN.withDescription(text));
     }
 
-    /** The permission to see the queue of a name. */
-    static Authorization.Check mayRead(ByteString name) {
-        return may -> may.view()
-                .checkKeys(
-                        may.caller(),
-                        Access.READ,
-                        prefix(name).toByteArray(),
-                        prefixEnd(name).toByteArray());
-    }
-
-    /** Takes a place with the lease that the client names, or with a new one if that is 0. */
-    void enter(UnaryCall call, ByteString name, long lease, ByteString value, Entered then) {
+    /**
+     * Adds an entry to the queue and waits until it is the head. If the call is aborted first, the entry is removed.
+     *
+     * @param lease 0 to grant a new lease
+     * @param onAcquired receives the entry and the store's revision when it was enqueued
+     */
+    void acquire(UnaryCall call, ByteString name, long lease, ByteString value, ObjLongConsumer<Entry> onAcquired) {
         if (!call.raw().tryRetain((long) NAME_COPIES * name.size() + 2L * value.size())) {
             call.finish(RequestBudget.TOO_MANY_BYTES);
-        } else if (call.admitWrite(mayRead(name))) {
+        } else if (call.authorizeWrite(readPermission(name))) {
+            ObjLongConsumer<Entry> onEnqueued =
+                    (entry, revision) -> awaitHead(call, name, entry, () -> onAcquired.accept(entry, revision));
             withLease(
                     call,
                     lease,
-                    id -> putIfCreatedAt(new Place(key(name, id), id, 0), value),
-                    id -> takePlace(call, name, id, value, then));
+                    id -> newEntry(name, id).put(value),
+                    id -> enqueue(call, newEntry(name, id), value, onEnqueued));
         }
     }
 
     /**
-     * Goes on with the lease that the client names, or with a new one if that is 0: no key is to stay for ever.
+     * Continues with the given lease, or with a new one if that is 0, so that no key stays forever.
      *
-     * @param write what the lease is for, given its id; no lease is granted unless that is valid and permitted
+     * @param write returns the transaction that needs the lease; none is granted unless that is valid and permitted
      */
-    void withLease(UnaryCall call, long lease, LongFunction<TxnRequest> write, LongConsumer then) {
+    void withLease(UnaryCall call, long lease, LongFunction<TxnRequest> write, LongConsumer next) {
         if (lease != 0) {
-            then.accept(lease);
+            next.accept(lease);
             return;
         }
-        long newId = leases.freeId();
-        if (admit(call, write.apply(newId))) {
-            leases.grant(
-                    call, newId, LEASE_TTL_SECONDS, error -> fail(call, error), (id, ttl, revision) -> then.accept(id));
+        long id = leases.newLeaseId();
+        if (admit(call, write.apply(id))) {
+            leases.grant(call, id, DEFAULT_TTL_SECONDS, error -> fail(call, error.text()), _ -> next.accept(id));
         }
     }
 
-    /** The transaction that gives a place a value. */
-    static TxnRequest putIfCreatedAt(Place place, ByteString value) {
-        PutRequest put = PutRequest.newBuilder()
-                .setKey(place.key)
-                .setValue(value)
-                .setLease(place.lease)
-                .build();
-        return ifCreatedAt(place, RequestOp.newBuilder().setRequestPut(put));
+    /** Creates the entry, or reuses the lease's existing one and updates its value. Retries if that is deleted. */
+    private void enqueue(UnaryCall call, Entry absent, ByteString value, ObjLongConsumer<Entry> onEnqueued) {
+        write(call, absent.put(value), created -> {
+            if (created.response().getSucceeded()) {
+                onEnqueued.accept(new Entry(absent.key, absent.lease, created.revision()), created.revision());
+                return;
+            }
+            KvView existing = first(RangeQuery.of(absent.key.toByteArray()));
+            if (existing == null) {
+                enqueue(call, absent, value, onEnqueued);
+                return;
+            }
+            Entry entry = new Entry(absent.key, absent.lease, existing.createRevision());
+            if (existing.value().equals(value.asReadOnlyByteBuffer())) {
+                onEnqueued.accept(entry, created.revision());
+                return;
+            }
+            call.onAbort(() -> dequeue(call, entry));
+            write(call, entry.put(value), updated -> {
+                if (updated.response().getSucceeded()) {
+                    onEnqueued.accept(entry, created.revision());
+                } else {
+                    enqueue(call, absent, value, onEnqueued);
+                }
+            });
+        });
     }
 
-    /** Takes a place, or finds the one that the lease has already; a value other than the one there replaces it. */
-    private void takePlace(UnaryCall call, ByteString name, long lease, ByteString value, Entered then) {
-        ByteString key = key(name, lease);
-        write(call, putIfCreatedAt(new Place(key, lease, 0), value), entered -> {
-            if (entered.response().getSucceeded()) {
-                then.entered(new Place(key, lease, entered.revision()), entered.revision());
-                return;
-            }
-            KvView own = first(RangeQuery.of(key.toByteArray()));
-            if (own == null) {
-                takePlace(call, name, lease, value, then); // gone again
-                return;
-            }
-            Place place = new Place(key, lease, own.createRevision());
-            if (own.value().equals(value.asReadOnlyByteBuffer())) {
-                then.entered(place, entered.revision());
-            } else {
-                call.ifUnanswered(() -> leave(call, place));
-                write(call, putIfCreatedAt(place, value), replaced -> {
-                    if (replaced.response().getSucceeded()) {
-                        then.entered(place, entered.revision());
-                    } else {
-                        takePlace(call, name, lease, value, then); // gone again
-                    }
+    /**
+     * Removes the entry of an aborted call, whose client cannot know that it exists. The server proposes this in its
+     * own name, because the caller's credentials may have expired.
+     */
+    private void dequeue(UnaryCall call, Entry entry) {
+        Caller server = node.registries().auth().view().server();
+        node.submit(PendingWrite.of(CommandType.TXN, entry.delete().toByteArray(), call.loop(), _ -> {})
+                .by(server));
+    }
+
+    /** Waits for the deletion of each predecessor in turn, like etcd's {@code waitDeletes}. */
+    private void awaitHead(UnaryCall call, ByteString name, Entry entry, Runnable onHead) {
+        call.onAbort(() -> dequeue(call, entry));
+        RangeQuery predecessorQuery = allEntries(name)
+                .withFilter(new RevisionFilter(0, 0, 0, entry.createRevision - 1))
+                .withSort(SortTarget.CREATE, SortOrder.DESCEND)
+                .withLimit(1);
+        call.offload(node.readers(), () -> {
+            RangeResult found = node.store().range(predecessorQuery);
+            byte[] predecessor =
+                    found.kvs().isEmpty() ? null : found.kvs().getFirst().key();
+            return () -> {
+                if (call.isClosed() || !call.reauthorize(readPermission(name))) {
+                    return;
+                }
+                if (predecessor == null) {
+                    call.runStep(onHead);
+                    return;
+                }
+                Runnable retry = () -> awaitHead(call, name, entry, onHead);
+                KeyWatch watch = new KeyWatch(node, call.loop(), () -> true, Change::delete, retry);
+                watch.start(RangeQuery.of(predecessor), found.revision() + 1);
+                call.onAbort(() -> {
+                    watch.close();
+                    dequeue(call, entry);
                 });
-            }
+            };
         });
     }
 
     /** Proposes a transaction if it is valid and permitted. */
-    void write(UnaryCall call, TxnRequest request, Consumer<Result.Txn> then) {
+    void write(UnaryCall call, TxnRequest request, Consumer<Result.Txn> onSuccess) {
         if (admit(call, request)) {
-            submit(call, CommandType.TXN, request, result -> then.accept((Result.Txn) result));
+            propose(call, CommandType.TXN, request, result -> onSuccess.accept((Result.Txn) result));
         }
     }
 
-    /** The quota comes last, as exceeding it raises an alarm. */
-    private boolean admit(UnaryCall call, TxnRequest request) {
-        if (!isValid(call, request, RequestChecks.check(request, MOST_OPERATIONS))
-                || !call.admitWrite(may -> may.check(request))) {
-            return false;
-        }
-        return !node.rejectsForSpace(RequestChecks.cost(request), call.raw().loop(), error -> fail(call, error));
-    }
-
-    /** Does something to a key if it is still the one that was made at that revision; 0 stands for none. */
-    static TxnRequest ifCreatedAt(Place place, RequestOp.Builder operation) {
-        return TxnRequest.newBuilder()
-                .addCompare(Compare.newBuilder()
-                        .setKey(place.key)
-                        .setTarget(Compare.CompareTarget.CREATE)
-                        .setResult(Compare.CompareResult.EQUAL)
-                        .setCreateRevision(place.createRevision))
-                .addSuccess(operation)
-                .build();
-    }
-
-    /** Deletes a key, whether it is there or not. */
-    void delete(UnaryCall call, ByteString key, Consumer<Result> then) {
+    /** Deletes a key; succeeds even if it does not exist. */
+    void delete(UnaryCall call, ByteString key, Consumer<Result> onSuccess) {
         DeleteRangeRequest request = DeleteRangeRequest.newBuilder().setKey(key).build();
-        if (isValid(call, request, RequestChecks.check(request)) && call.admitWrite(may -> may.check(request))) {
-            submit(call, CommandType.DELETE_RANGE, request, then);
+        if (validate(call, request, RequestChecks.check(request))
+                && call.authorizeWrite(permissions -> permissions.check(request))) {
+            propose(call, CommandType.DELETE_RANGE, request, onSuccess);
         }
     }
 
-    /** @param refused why this is no request, null if it is one: only these may get into the log */
-    private boolean isValid(UnaryCall call, MessageLite request, @Nullable ApiError refused) {
-        if (refused != null || maxSize.isExceededBy(request.toByteArray())) {
-            fail(call, refused == null ? ApiError.REQUEST_TOO_LARGE : refused);
+    /** The quota is checked last, because exceeding it raises an alarm. */
+    private boolean admit(UnaryCall call, TxnRequest request) {
+        return validate(call, request, RequestChecks.check(request, MAX_TXN_OPS))
+                && call.authorizeWrite(permissions -> permissions.check(request))
+                && !node.rejectsForSpace(RequestChecks.cost(request), call.loop(), error -> fail(call, error.text()));
+    }
+
+    /** Fails the call if the request is invalid or too large; such requests must not enter the log. */
+    private boolean validate(UnaryCall call, MessageLite request, @Nullable ApiError invalid) {
+        if (invalid != null || maxSize.isExceededBy(request.getSerializedSize())) {
+            fail(call, (invalid == null ? ApiError.REQUEST_TOO_LARGE : invalid).text());
             return false;
         }
         return true;
     }
 
-    private void submit(UnaryCall call, CommandType type, MessageLite request, Consumer<Result> then) {
-        node.submit(PendingWrite.of(type, request.toByteArray(), call.raw().loop(), result -> {
-                    if (result instanceof Result.Failed failed) {
-                        fail(call, failed.error());
-                    } else {
-                        call.step(() -> then.accept(result));
-                    }
-                })
-                .by(call.caller()));
-    }
-
-    /**
-     * Gives a place back that a call had taken before it ended without an answer; its client would not know that it has
-     * it. The server does this by itself: the caller's credentials may be void by now.
-     */
-    private void leave(UnaryCall call, Place place) {
-        DeleteRangeRequest delete =
-                DeleteRangeRequest.newBuilder().setKey(place.key).build();
-        TxnRequest request = ifCreatedAt(place, RequestOp.newBuilder().setRequestDeleteRange(delete));
-        node.submit(PendingWrite.of(
-                        CommandType.TXN, request.toByteArray(), call.raw().loop(), result -> {})
-                .by(authority.view().server()));
-    }
-
-    /** Goes on when no older key is in the queue; if the call ends before, its own key goes too. */
-    void awaitTurn(UnaryCall call, ByteString name, Place place, Runnable then) {
-        call.ifUnanswered(() -> leave(call, place));
-        RangeQuery older = all(name)
-                .withFilter(new RevisionFilter(0, 0, 0, place.createRevision - 1))
-                .withSort(SortTarget.CREATE, SortOrder.DESCEND)
-                .withLimit(1);
-        call.onReader(node, () -> {
-            RangeResult found = node.store().range(older);
-            byte[] before =
-                    found.kvs().isEmpty() ? NO_END : found.kvs().getFirst().key();
-            return () -> {
-                if (call.hasEnded() || !call.reauthorize(mayRead(name))) {
-                    return;
-                }
-                if (before.length == 0) {
-                    call.step(then);
-                } else {
-                    Runnable again = () -> awaitTurn(call, name, place, then);
-                    KeyWatch watch = awaitDeletion(call, before, found.revision() + 1, again);
-                    call.ifUnanswered(() -> {
-                        watch.close();
-                        leave(call, place);
-                    });
-                }
-            };
+    private void propose(UnaryCall call, CommandType type, MessageLite request, Consumer<Result> onSuccess) {
+        call.propose(node, type, request.toByteArray(), result -> {
+            if (result instanceof Result.Failed failed) {
+                fail(call, failed.error().text());
+            } else {
+                call.runStep(() -> onSuccess.accept(result));
+            }
         });
     }
 
-    private KeyWatch awaitDeletion(UnaryCall call, byte[] key, long fromRevision, Runnable then) {
-        KeyWatch.Listener listener = new KeyWatch.Listener() {
-            @Override
-            public void changed(KeyWatch watch, Change change) {
-                if (change.delete()) {
-                    lost(watch);
-                }
-            }
-
-            @Override
-            public void lost(KeyWatch watch) {
-                watch.close();
-                then.run();
-            }
-        };
-        return new KeyWatch(node, call.raw().loop(), () -> true, listener).start(key, NO_END, fromRevision);
-    }
-
-    private static RangeQuery all(ByteString name) {
-        return RangeQuery.range(prefix(name).toByteArray(), prefixEnd(name).toByteArray());
-    }
-
-    /** The first of a range, null if there is none. */
+    /** Returns the first result of a query, or null. */
     @Nullable
     KvView first(RangeQuery query) {
         List<KvView> found = node.store().range(query).kvs();
         return found.isEmpty() ? null : found.getFirst();
     }
 
-    /** Who leads: the oldest key in the queue. */
+    /** Returns the oldest key of a queue, or null if it is empty. */
     @Nullable
-    KeyValue leader(ByteString name) {
-        KvView leader =
-                first(all(name).withSort(SortTarget.CREATE, SortOrder.ASCEND).withLimit(1));
-        return leader == null ? null : parse(leader.encoded());
+    KeyValue head(ByteString name) {
+        KvView head = first(
+                allEntries(name).withSort(SortTarget.CREATE, SortOrder.ASCEND).withLimit(1));
+        return head == null ? null : parse(head.encoded());
     }
 
     static KeyValue parse(ByteBuffer stored) {
         try {
             return ProtoParser.parse(KeyValue.parser(), stored);
         } catch (InvalidProtocolBufferException e) {
-            throw new IllegalStateException("a stored value cannot be read", e);
+            throw new IllegalStateException("cannot parse a stored key-value", e);
         }
     }
 }

@@ -5,13 +5,12 @@
 package dev.nightjar.server.rpc;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.MessageLite;
-import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
-import dev.nightjar.api.etcdserverpb.RequestOp;
+import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.api.v3electionpb.CampaignRequest;
 import dev.nightjar.api.v3electionpb.CampaignResponse;
+import dev.nightjar.api.v3electionpb.ElectionGrpc;
 import dev.nightjar.api.v3electionpb.LeaderKey;
 import dev.nightjar.api.v3electionpb.LeaderRequest;
 import dev.nightjar.api.v3electionpb.LeaderResponse;
@@ -19,154 +18,207 @@ import dev.nightjar.api.v3electionpb.ProclaimRequest;
 import dev.nightjar.api.v3electionpb.ProclaimResponse;
 import dev.nightjar.api.v3electionpb.ResignRequest;
 import dev.nightjar.api.v3electionpb.ResignResponse;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.wire.RawCall;
-import io.netty.buffer.ByteBuf;
+import dev.nightjar.wire.RequestBudget;
+import io.grpc.Status;
+import java.nio.ByteBuffer;
+import java.util.function.Consumer;
 import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/** The Election service, for clients that have no library for that. On the calls' loops; see {@link Contest}. */
-public final class ElectionService {
-    private static final String NO_KEY = "\"leader\" field must be provided";
-    private static final String NOT_LEADER = "election: not leader";
-    private static final String NO_LEADER = "election: no leader";
+/** The Election service, for clients without an election library. See {@link Contest}. */
+public final class ElectionService implements Services.Service {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ElectionService.class);
+    private static final String MISSING_LEADER_KEY = "\"leader\" field must be provided";
 
     private final Node node;
     private final HeaderWriter headers;
-    private final Contest contest;
+    private final Contest queue;
 
-    public ElectionService(
-            Node node, HeaderWriter headers, LeaseService leases, Authority authority, SizeLimit maxSize) {
+    public ElectionService(Node node, HeaderWriter headers, LeaseService leases, SizeLimit maxSize) {
         this.node = node;
         this.headers = headers;
-        this.contest = new Contest(node, leases, authority, maxSize);
+        this.queue = new Contest(node, leases, maxSize);
     }
 
-    private void reply(UnaryCall call, MessageLite response) {
-        call.reply(Messages.frame(call.raw(), response));
+    @Override
+    public void register(Services registry) {
+        registry.unary(ElectionGrpc.getCampaignMethod(), AccessPolicy.LOCK_WITH_LEASE, this::campaign);
+        registry.unary(ElectionGrpc.getProclaimMethod(), AccessPolicy.LOCK_WITH_LEASE, this::proclaim);
+        registry.unary(ElectionGrpc.getLeaderMethod(), AccessPolicy.LOCK, this::leader);
+        registry.serverStream(ElectionGrpc.getObserveMethod(), AccessPolicy.LOCK, ObserveCall::new);
+        registry.unary(ElectionGrpc.getResignMethod(), AccessPolicy.LOCK, this::resign);
     }
 
-    /** {@code Election.Campaign}: answers when the client leads. */
-    void campaign(UnaryCall call, ByteBuf message) {
-        CampaignRequest request = call.parse(CampaignRequest.parser(), message);
-        if (request == null) {
-            return;
-        }
-        ByteString name = request.getName();
-        contest.enter(
-                call,
-                name,
-                request.getLease(),
-                request.getValue(),
-                (place, revision) -> contest.awaitTurn(call, name, place, () -> elected(call, name, place, revision)));
+    private void campaign(UnaryCall call, CampaignRequest request) {
+        queue.acquire(call, request.getName(), request.getLease(), request.getValue(), (entry, revision) -> {
+            LeaderKey.Builder leader = LeaderKey.newBuilder()
+                    .setName(request.getName())
+                    .setKey(entry.key())
+                    .setRev(entry.createRevision())
+                    .setLease(entry.lease());
+            call.respond(CampaignResponse.newBuilder()
+                    .setHeader(headers.message(revision))
+                    .setLeader(leader)
+                    .build());
+        });
     }
 
-    private void elected(UnaryCall call, ByteString name, Contest.Place place, long revision) {
-        reply(
-                call,
-                CampaignResponse.newBuilder()
-                        .setHeader(headers.message(revision))
-                        .setLeader(LeaderKey.newBuilder()
-                                .setName(name)
-                                .setKey(place.key())
-                                .setRev(place.createRevision())
-                                .setLease(place.lease()))
-                        .build());
-    }
-
-    /** {@code Election.Proclaim}: the leader's new value. */
-    void proclaim(UnaryCall call, ByteBuf message) {
-        ProclaimRequest request = call.parse(ProclaimRequest.parser(), message);
-        if (request == null) {
-            return;
-        }
+    private void proclaim(UnaryCall call, ProclaimRequest request) {
         if (!request.hasLeader()) {
-            Contest.fail(call, NO_KEY);
+            Contest.fail(call, MISSING_LEADER_KEY);
             return;
         }
         LeaderKey leader = request.getLeader();
-        LongFunction<TxnRequest> put = lease ->
-                Contest.putIfCreatedAt(new Contest.Place(leader.getKey(), lease, leader.getRev()), request.getValue());
-        contest.withLease(call, leader.getLease(), put, lease -> proclaim(call, put.apply(lease)));
+        LongFunction<TxnRequest> put =
+                lease -> new Contest.Entry(leader.getKey(), lease, leader.getRev()).put(request.getValue());
+        Consumer<Result.Txn> respond = result -> {
+            if (result.response().getSucceeded()) {
+                call.respond(ProclaimResponse.newBuilder()
+                        .setHeader(headers.message(result.revision()))
+                        .build());
+            } else {
+                Contest.fail(call, "election: not leader");
+            }
+        };
+        queue.withLease(call, leader.getLease(), put, lease -> queue.write(call, put.apply(lease), respond));
     }
 
-    private void proclaim(UnaryCall call, TxnRequest put) {
-        contest.write(call, put, result -> {
-            if (result.response().getSucceeded()) {
-                reply(
-                        call,
-                        ProclaimResponse.newBuilder()
-                                .setHeader(headers.message(result.revision()))
-                                .build());
-            } else {
-                Contest.fail(call, NOT_LEADER);
+    /** Succeeds even if the client is not the leader. */
+    private void resign(UnaryCall call, ResignRequest request) {
+        if (!request.hasLeader()) {
+            Contest.fail(call, MISSING_LEADER_KEY);
+            return;
+        }
+        LeaderKey leader = request.getLeader();
+        queue.write(call, new Contest.Entry(leader.getKey(), leader.getLease(), leader.getRev()).delete(), result -> {
+            ResponseHeader header = headers.message(result.revision());
+            call.respond(ResignResponse.newBuilder().setHeader(header).build());
+        });
+    }
+
+    private void leader(UnaryCall call, LeaderRequest request) {
+        Authorization.Check check = Contest.readPermission(request.getName());
+        call.afterReadBarrier(node, () -> {
+            if (call.reauthorize(check)) {
+                call.reauthorizeBeforeResponse(check);
+                call.offload(node.readers(), () -> readLeader(call, request.getName()));
             }
         });
     }
 
-    private static Contest.Place place(LeaderKey leader) {
-        return new Contest.Place(leader.getKey(), leader.getLease(), leader.getRev());
+    /** Runs on a reader thread and returns the step that sends the response. */
+    private Runnable readLeader(UnaryCall call, ByteString name) {
+        KeyValue leader = queue.head(name);
+        if (leader == null) {
+            return () -> call.runFinalStep(() -> Contest.fail(call, "election: no leader"));
+        }
+        LeaderResponse response = leaderResponse(leader, node.store().publishedRevision());
+        return () -> call.runFinalStep(() -> call.respond(response));
     }
 
-    /** {@code Election.Resign}; no error if the client did not lead. */
-    void resign(UnaryCall call, ByteBuf message) {
-        ResignRequest request = call.parse(ResignRequest.parser(), message);
-        if (request == null) {
-            return;
-        }
-        if (!request.hasLeader()) {
-            Contest.fail(call, NO_KEY);
-            return;
-        }
-        DeleteRangeRequest delete = DeleteRangeRequest.newBuilder()
-                .setKey(request.getLeader().getKey())
-                .build();
-        contest.write(
-                call,
-                Contest.ifCreatedAt(
-                        place(request.getLeader()), RequestOp.newBuilder().setRequestDeleteRange(delete)),
-                result -> reply(
-                        call,
-                        ResignResponse.newBuilder()
-                                .setHeader(headers.message(result.revision()))
-                                .build()));
-    }
-
-    /** {@code Election.Leader}. */
-    void leader(UnaryCall call, ByteBuf message) {
-        LeaderRequest request = call.parse(LeaderRequest.parser(), message);
-        if (request != null) {
-            call.afterReadBarrier(node, () -> leader(call, request.getName()));
-        }
-    }
-
-    private void leader(UnaryCall call, ByteString name) {
-        if (!call.reauthorize(Contest.mayRead(name))) {
-            return;
-        }
-        call.reauthorizeBeforeResponse(Contest.mayRead(name));
-        call.onReader(node, () -> {
-            KeyValue leader = contest.leader(name);
-            LeaderResponse response =
-                    leader == null ? null : response(leader, node.store().publishedRevision());
-            return () -> call.lastStep(() -> {
-                if (response == null) {
-                    Contest.fail(call, NO_LEADER);
-                } else {
-                    reply(call, response);
-                }
-            });
-        });
-    }
-
-    LeaderResponse response(KeyValue leader, long revision) {
+    private LeaderResponse leaderResponse(KeyValue leader, long revision) {
         return LeaderResponse.newBuilder()
                 .setHeader(headers.message(revision))
                 .setKv(leader)
                 .build();
     }
 
-    /** {@code Election.Observe}. */
-    RawCall.Listener observe(RawCall call, Authorization authorization) {
-        return new ObserveCall(call, node, contest, this, authorization);
+    /**
+     * Streams each leader of an election and its proclamations. It finds the leader and watches that key until it is
+     * deleted, and then starts over. While there is no leader it watches the whole queue.
+     */
+    private final class ObserveCall extends ServerStreamCall<LeaderRequest> {
+        private ByteString name = ByteString.EMPTY;
+        private @Nullable KeyWatch watch;
+
+        ObserveCall(RawCall call, Authorization authorization) {
+            super(call, authorization, LeaderRequest.parser(), "an observation");
+        }
+
+        @Override
+        protected void onRequest(LeaderRequest request) {
+            if (!call.tryRetain((long) Contest.NAME_COPIES * request.getName().size())) {
+                finish(RequestBudget.TOO_MANY_BYTES);
+                return;
+            }
+            name = request.getName();
+            node.afterReadBarrier(call.loop(), error -> {
+                if (error != null) {
+                    finish(Status.UNKNOWN.withDescription(error.text()));
+                } else if (authorize(Contest.readPermission(name))) {
+                    findLeader();
+                }
+            });
+        }
+
+        private void findLeader() {
+            if (!isClosed() && !CallTasks.tryOffload(call, node.readers(), this::readLeader)) {
+                fail(ApiError.TOO_MANY_REQUESTS);
+            }
+        }
+
+        /** Runs on a reader thread and returns the next step for the event loop. */
+        private Runnable readLeader() {
+            try {
+                long revision = node.store().publishedRevision();
+                KeyValue leader = queue.head(name);
+                return () -> onLeader(leader, revision);
+            } catch (RuntimeException | Error e) {
+                LOG.atError().setCause(e).log("failed to read the leader of an election");
+                return () -> finish(Errors.status(e, Errors.INTERNAL_ERROR));
+            }
+        }
+
+        /** Each new leader is authorized as a new read, as in etcd. */
+        private void onLeader(@Nullable KeyValue leader, long revision) {
+            if (isClosed() || !authorize(Contest.readPermission(name))) {
+                return;
+            }
+            if (leader == null) {
+                watch = new KeyWatch(node, call.loop(), call::isWritable, _ -> true, this::findLeader);
+                watch.start(Contest.allEntries(name), revision + 1);
+                return;
+            }
+            // The key was read after the revision and may be newer; if it is older, its revision may be compacted.
+            long current = Math.max(revision, leader.getModRevision());
+            send(leader, current);
+            watch = new KeyWatch(node, call.loop(), call::isWritable, this::onLeaderChange, this::findLeader);
+            watch.start(RangeQuery.of(leader.getKey().toByteArray()), current + 1);
+        }
+
+        /** Forwards a proclamation, or returns true if the leader's key was deleted. */
+        private boolean onLeaderChange(Change change) {
+            if (!change.delete()) {
+                send(Contest.parse(ByteBuffer.wrap(change.keyValue())), change.revision());
+            }
+            return change.delete();
+        }
+
+        private void send(KeyValue leader, long revision) {
+            call.send(Proto.frame(call, leaderResponse(leader, revision)));
+        }
+
+        @Override
+        public void onWritable() {
+            if (watch != null) {
+                watch.onWritable();
+            }
+        }
+
+        @Override
+        protected void onClose(boolean ok) {
+            if (watch != null) {
+                watch.close();
+            }
+        }
     }
 }

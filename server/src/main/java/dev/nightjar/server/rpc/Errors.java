@@ -5,14 +5,20 @@
 package dev.nightjar.server.rpc;
 
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser.TooManyElementsException;
 import dev.nightjar.server.node.datadir.Corruption;
 import io.grpc.Status;
+import java.io.IOException;
 import java.util.EnumMap;
 import java.util.Locale;
 import java.util.Objects;
 
-/** Errors of the state machine as gRPC statuses. Stateless. */
+/** Maps errors to gRPC statuses. */
 public final class Errors {
+
+    /** For unexpected exceptions, whose details go only to the server's log. */
+    public static final Status INTERNAL_ERROR = Status.INTERNAL.withDescription("the server failed on this call");
+
     private static final EnumMap<ApiError, Status> BY_ERROR = new EnumMap<>(ApiError.class);
 
     static {
@@ -23,22 +29,37 @@ public final class Errors {
 
     private Errors() {}
 
-    /** The error as the text of a watch's end has it: that of Go's gRPC library, which clients compare. */
+    public static Status status(ApiError error) {
+        return Objects.requireNonNull(BY_ERROR.get(error));
+    }
+
+    /** Returns etcd's corruption error if corrupt stored bytes caused the failure, otherwise {@code fallback}. */
+    public static Status status(Throwable failure, Status fallback) {
+        return Corruption.find(failure) == null ? fallback : status(ApiError.CORRUPT);
+    }
+
+    /** Formats an error as grpc-go does. Clients compare the cancel reason of a watch with this text. */
     public static String text(ApiError error) {
-        String[] words = status(error).getCode().name().split("_", -1);
         StringBuilder code = new StringBuilder();
-        for (String word : words) {
+        for (String word : status(error).getCode().name().split("_", -1)) {
             code.append(word.charAt(0)).append(word.substring(1).toLowerCase(Locale.ROOT));
         }
         return "rpc error: code = " + code + " desc = " + error.text();
     }
 
-    /** Returns etcd's corruption error if corrupt stored bytes caused the failure, otherwise {@code fallback}. */
-    static Status status(Throwable failure, Status fallback) {
-        return Corruption.find(failure) == null ? fallback : status(ApiError.CORRUPT);
+    /** Returns the status for a request that could not be parsed. */
+    public static Status malformed(IOException e) {
+        if (e instanceof TooManyElementsException) {
+            return status(ApiError.REQUEST_TOO_LARGE);
+        }
+        return Status.INTERNAL.withDescription("grpc: error unmarshalling request: " + e.getMessage());
     }
 
-    static Status status(ApiError error) {
-        return Objects.requireNonNull(BY_ERROR.get(error));
+    static Status tooManyMessages(String call) {
+        return Status.INTERNAL.withDescription(call + " takes one request message, but more came");
+    }
+
+    static Status missingMessage(String call) {
+        return Status.INTERNAL.withDescription(call + " takes one request message, but none came");
     }
 }

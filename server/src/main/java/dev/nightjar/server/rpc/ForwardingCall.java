@@ -16,7 +16,7 @@ import java.util.function.Supplier;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
-/** A call that passes everything on to another one, for those that change a little of it. Owned by the call's loop. */
+/** Base class of call decorators; delegates every method. Confined to the call's event loop. */
 public abstract class ForwardingCall implements RawCall {
     private final RawCall call;
 
@@ -24,10 +24,10 @@ public abstract class ForwardingCall implements RawCall {
         this.call = call;
     }
 
-    /** The call has ended, one way or the other; may be said more than once. */
+    /** Called when the call finishes or is canceled, possibly more than once. */
     protected abstract void ended(Status status);
 
-    /** The same listener, with an ear for calls that end by themselves. */
+    /** Wraps a listener so that a cancellation also invokes {@link #ended}. */
     public final Listener listenThrough(Listener listener) {
         return new Listener() {
             @Override

@@ -4,67 +4,66 @@
  */
 package dev.nightjar.server.rpc;
 
+import com.google.protobuf.CodedOutputStream;
 import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufUtil;
-import io.netty.buffer.Unpooled;
 import java.util.function.LongSupplier;
 
-/** Writes the header of every answer. Immutable but for the term it asks for; any thread. */
+/** Encodes the {@link ResponseHeader} of responses. Thread-safe. */
 public final class HeaderWriter {
+
+    /** Maximum size of the header field: tag, length and four varint fields. */
+    public static final int MAX_BYTES = 2 + 4 * (1 + Proto.MAX_VARINT_BYTES);
+
     private static final int TAG_HEADER = 0x0a;
-    private static final int TAG_CLUSTER_ID = 0x08;
-    private static final int TAG_MEMBER_ID = 0x10;
     private static final int TAG_REVISION = 0x18;
     private static final int TAG_TERM = 0x20;
 
-    /** Most that a header takes: tag, length and four numbers. */
-    public static final int MAX_BYTES = 2 + 4 * (1 + Proto.MAX_VARINT_BYTES);
-
     private final long clusterId;
     private final long memberId;
-    private final byte[] ids;
+    private final byte[] encodedIds;
     private final LongSupplier term;
 
-    /** @param term the member's current term, asked for with each answer */
+    /** @param term supplies the member's current Raft term */
     public HeaderWriter(long clusterId, long memberId, LongSupplier term) {
         this.clusterId = clusterId;
         this.memberId = memberId;
         this.term = term;
-        ByteBuf buffer = Unpooled.buffer();
-        Proto.writeVarintField(buffer, TAG_CLUSTER_ID, clusterId);
-        Proto.writeVarintField(buffer, TAG_MEMBER_ID, memberId);
-        this.ids = ByteBufUtil.getBytes(buffer);
+        this.encodedIds = ResponseHeader.newBuilder()
+                .setClusterId(clusterId)
+                .setMemberId(memberId)
+                .build()
+                .toByteArray();
     }
 
-    /** Writes the header as field 1 of the message under way. */
+    /** Writes the header as field 1 of a response. */
     public void write(ByteBuf out, long revision) {
         byte[] field = new byte[MAX_BYTES];
         out.writeBytes(field, 0, put(field, 0, revision));
     }
 
-    /** Puts the header as field 1 into an array with room for {@link #MAX_BYTES}, and returns the place behind it. */
-    public int put(byte[] out, int place, long revision) {
+    /** Writes the header field to an array with {@link #MAX_BYTES} of free space, and returns the next offset. */
+    public int put(byte[] out, int offset, long revision) {
         long currentTerm = term.getAsLong();
-        out[place] = TAG_HEADER;
-        int end = Proto.putVarint(out, place + 1, contentSize(revision, currentTerm));
-        System.arraycopy(ids, 0, out, end, ids.length);
-        end = Proto.putVarintField(out, end + ids.length, TAG_REVISION, revision);
+        out[offset] = TAG_HEADER;
+        int end = Proto.putVarint(out, offset + 1, contentSize(revision, currentTerm));
+        System.arraycopy(encodedIds, 0, out, end, encodedIds.length);
+        end = Proto.putVarintField(out, end + encodedIds.length, TAG_REVISION, revision);
         return Proto.putVarintField(out, end, TAG_TERM, currentTerm);
     }
 
-    /** Size of the header field. */
+    /** Returns the size of the header field, including tag and length. */
     public int size(long revision) {
         return Proto.bytesFieldSize(contentSize(revision, term.getAsLong()));
     }
 
     private int contentSize(long revision, long currentTerm) {
-        return ids.length
-                + (revision == 0 ? 0 : 1 + Proto.varintSize(revision))
-                + (currentTerm == 0 ? 0 : 1 + Proto.varintSize(currentTerm));
+        return encodedIds.length
+                + (revision == 0 ? 0 : 1 + CodedOutputStream.computeUInt64SizeNoTag(revision))
+                + (currentTerm == 0 ? 0 : 1 + CodedOutputStream.computeUInt64SizeNoTag(currentTerm));
     }
 
-    /** The header as a message, for answers that are built from messages. */
+    /** Returns the header for responses that are built with generated code. */
     public ResponseHeader message(long revision) {
         return ResponseHeader.newBuilder()
                 .setClusterId(clusterId)

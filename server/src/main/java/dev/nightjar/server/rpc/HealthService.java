@@ -17,8 +17,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 
 /**
- * The standard health service: serving unless this member cannot write. Knows the server as a whole (the empty name);
- * {@code /health} and {@code /readyz} report whether this member can reach a quorum. Thread-safe.
+ * The standard gRPC health service, for the server as a whole (the empty service name). It reports SERVING unless this
+ * member cannot write to its disk; {@code /health} and {@code /readyz} report whether it can reach a quorum.
+ * Thread-safe.
  */
 public final class HealthService extends HealthGrpc.HealthImplBase {
     private static final HealthCheckResponse SERVING = HealthCheckResponse.newBuilder()
@@ -37,7 +38,7 @@ public final class HealthService extends HealthGrpc.HealthImplBase {
     /** Open watches and the last response of each. */
     private final Map<StreamObserver<HealthCheckResponse>, HealthCheckResponse> watches = new ConcurrentHashMap<>();
 
-    /** @param learner whether this member has no vote yet: it is not healthy enough for clients */
+    /** @param learner whether this member is a learner, which rejects health checks */
     public HealthService(BooleanSupplier learner, BooleanSupplier writable) {
         this.learner = learner;
         this.writable = writable;
@@ -47,7 +48,7 @@ public final class HealthService extends HealthGrpc.HealthImplBase {
         return writable.getAsBoolean() ? SERVING : NOT_SERVING;
     }
 
-    /** Sends a changed status to the open watches. To be called periodically, by one thread at a time. */
+    /** Sends a changed status to the open watches. Call periodically, from one thread at a time. */
     public void refresh() {
         HealthCheckResponse current = status();
         watches.forEach((observer, last) -> {
@@ -57,7 +58,7 @@ public final class HealthService extends HealthGrpc.HealthImplBase {
         });
     }
 
-    /** The service as it is to be registered. */
+    /** Returns the service definition, with bounded request parsing. */
     public ServerServiceDefinition definition() {
         return BoundedMarshaller.install(bindService());
     }

@@ -21,17 +21,13 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 
 /**
- * One stream of renewals. Owned by its loop.
+ * Serves one {@code Lease.LeaseKeepAlive} stream. Confined to the call's event loop.
  *
- * <p>A renewal waits for the log or for a read barrier; {@link Lessor} explains which. Those behind it wait too, as
- * responses come in the order of the requests:
- *
- * <pre>
- *   waiting   [7 open] [8 done] [7 done]  ← the next request
- * </pre>
+ * <p>Each renewal waits for either a log entry or a read barrier; {@link Lessor} explains which. Responses are sent in
+ * request order, so a pending renewal delays those behind it.
  */
 final class KeepAliveStream implements RawCall.Listener {
-    /** Answers that may wait before no more requests are read. */
+    /** Reading pauses while this many responses are queued. */
     private static final int MOST_WAITING = 1000;
 
     /** A later barrier is useless, because the lease's last entry no longer covers the renewal by then. */
@@ -51,7 +47,6 @@ final class KeepAliveStream implements RawCall.Listener {
     private boolean halfClosed;
     private boolean ended;
 
-    /** The answer to one request. */
     private static final class Answer {
         private static final long OPEN = -1;
 
@@ -59,7 +54,7 @@ final class KeepAliveStream implements RawCall.Listener {
         private final long revision;
         private long ttlSeconds = OPEN;
 
-        /** Whether all that was acknowledged before the request is applied here. */
+        /** Whether a read barrier has been passed or requested since the request arrived. */
         private boolean current;
 
         Answer(long id, long revision) {
@@ -72,7 +67,7 @@ final class KeepAliveStream implements RawCall.Listener {
         }
     }
 
-    /** @param log the loop's */
+    /** @param log batches the logged renewals of the call's event loop */
     KeepAliveStream(
             RawCall call,
             Node node,
@@ -91,7 +86,7 @@ final class KeepAliveStream implements RawCall.Listener {
 
     @Override
     public void onMessage(ByteBuf message) {
-        if (refuses(Authorization.Check.NONE)) { // before anything is parsed
+        if (refuses(Authorization.Check.NONE)) { // before parsing
             return;
         }
         long id;
@@ -99,7 +94,7 @@ final class KeepAliveStream implements RawCall.Listener {
             id = ProtoParser.parseRequest(LeaseKeepAliveRequest.parser(), message.nioBuffer())
                     .getID();
         } catch (InvalidProtocolBufferException e) {
-            end(Messages.malformed(e));
+            end(Errors.malformed(e));
             return;
         }
         if (refuses(mayRenew(id))) {
@@ -116,10 +111,10 @@ final class KeepAliveStream implements RawCall.Listener {
     }
 
     private static Authorization.Check mayRenew(long lease) {
-        return may -> may.checkLease(Access.WRITE, lease);
+        return permissions -> permissions.checkLease(Access.WRITE, lease);
     }
 
-    /** If so, the stream has ended, or the message will be delivered again after a read barrier. */
+    /** Returns true if the check fails. The stream is then closed, or the message is redelivered after a barrier. */
     private boolean refuses(Authorization.Check check) {
         ApiError denied = authorization.check(check);
         if (denied != null && !authorization.retryAfterBarrier(false)) {
@@ -141,7 +136,7 @@ final class KeepAliveStream implements RawCall.Listener {
         }
     }
 
-    /** Before a renewal from memory: this member may have been deposed, or may not have applied a revocation yet. */
+    /** Precedes a renewal from memory: this member may have been deposed, or may not have applied a revocation yet. */
     private void confirm(Answer answer) {
         node.afterReadBarrier(call.loop(), BARRIER_TIMEOUT, error -> {
             if (error == null) {
@@ -153,7 +148,7 @@ final class KeepAliveStream implements RawCall.Listener {
         });
     }
 
-    /** There is no such lease, unless another member has just granted it. */
+    /** Reports a missing lease only after a read barrier, because another member may just have granted it. */
     private void unknown(Answer answer) {
         if (answer.current) {
             answer.ttlSeconds = 0;
@@ -164,7 +159,7 @@ final class KeepAliveStream implements RawCall.Listener {
             if (error == null) {
                 again(answer);
             } else {
-                end(Errors.status(LeaseService.withoutLeader(node, error)));
+                end(leaderErrorStatus(node, error));
             }
         });
     }
@@ -182,18 +177,23 @@ final class KeepAliveStream implements RawCall.Listener {
                 renewed(answer, ttlSeconds);
                 flush();
             } else if (error == ApiError.TOO_MANY_REQUESTS) {
-                Retry.later(call, () -> again(answer));
+                CallTasks.retryLater(call, () -> again(answer));
             } else {
-                end(Errors.status(LeaseService.withoutLeader(node, error)));
+                end(leaderErrorStatus(node, error));
             }
         });
+    }
+
+    /** Maps a timeout to etcd's "no leader" error if this member has no leader. */
+    static Status leaderErrorStatus(Node node, ApiError error) {
+        return Errors.status(error == ApiError.TIMEOUT && !node.leaderKnown() ? ApiError.NO_LEADER : error);
     }
 
     private void again(Answer answer) {
         if (ended) {
             return;
         }
-        // A renewal that has waited may find a lease, or keys, that were not there when it was authorized.
+        // The lease, or keys attached to it, may have appeared since the renewal was authorized.
         ApiError denied = authorization.check(mayRenew(answer.id));
         if (denied != null) {
             end(Errors.status(denied));
@@ -216,12 +216,10 @@ final class KeepAliveStream implements RawCall.Listener {
 
     private void send(Answer answer) {
         ByteBuf out = call.buffer(Proto.PREFIX_BYTES + HeaderWriter.MAX_BYTES + 2 * (1 + Proto.MAX_VARINT_BYTES));
-        int start = Proto.begin(out);
-        headers.write(out, answer.revision);
+        headers.write(Proto.beginFrame(out), answer.revision);
         Proto.writeVarintField(out, TAG_ID, answer.id);
         Proto.writeVarintField(out, TAG_TTL, answer.ttlSeconds);
-        Proto.end(out, start);
-        call.send(out);
+        call.send(Proto.endFrame(out));
     }
 
     private void readIfUseful() {

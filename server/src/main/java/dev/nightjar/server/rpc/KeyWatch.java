@@ -5,6 +5,7 @@
 package dev.nightjar.server.rpc;
 
 import dev.nightjar.core.mvcc.Change;
+import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.watch.WatchSink;
 import dev.nightjar.core.watch.WatchStream;
 import dev.nightjar.core.watch.WatcherQuota;
@@ -14,58 +15,53 @@ import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.server.node.Node;
 import io.netty.channel.EventLoop;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 
-/** A watch of the server's own, for a call that waits for a key. Owned by the call's loop. */
+/** An internal watch for a lock or election call that waits for a key to change. Confined to the call's event loop. */
 final class KeyWatch implements WatchSink {
 
-    /** What the watch leads to; each comes as a task of the loop. */
-    interface Listener {
-        void changed(KeyWatch watch, Change change);
-
-        /** There will be no more: what has happened meanwhile has to be read. */
-        void lost(KeyWatch watch);
-    }
-
     private final EventLoop loop;
-    private final BooleanSupplier room;
-    private final Listener listener;
+    private final BooleanSupplier writable;
+    private final Predicate<Change> until;
+    private final Runnable onDone;
     private final WatchStream stream;
     private boolean closed;
 
-    /** @param room whether more is welcome; once it was not, {@link #writable} is to tell when it is again */
-    KeyWatch(Node node, EventLoop loop, BooleanSupplier room, Listener listener) {
-        this.room = room;
+    /**
+     * @param writable whether more events are accepted; after it has returned false, {@link #onWritable} must be called
+     * @param until receives each change and returns true to stop watching
+     * @param onDone runs when {@code until} stops the watch or when the watch is lost, for example to compaction; the
+     *     caller must then read the current state
+     */
+    KeyWatch(Node node, EventLoop loop, BooleanSupplier writable, Predicate<Change> until, Runnable onDone) {
         this.loop = loop;
-        this.listener = listener;
+        this.writable = writable;
+        this.until = until;
+        this.onDone = onDone;
         this.stream = node.shardOf(loop).openStream(this, new WatcherQuota(1));
     }
 
-    /**
-     * Begins to watch; on the loop.
-     *
-     * @param rangeEnd as the API has it
-     */
-    KeyWatch start(byte[] key, byte[] rangeEnd, long startRevision) {
-        WatchOptions plain = new WatchOptions(false, false, false, false, false);
-        stream.create(new WatchCreate(key, rangeEnd, startRevision, 0, plain));
-        return this;
+    void start(RangeQuery range, long startRevision) {
+        WatchOptions options = new WatchOptions(false, false, false, false, false);
+        stream.create(new WatchCreate(range.key(), range.end(), startRevision, 0, options));
     }
 
-    /** There is room again. */
-    void writable() {
+    void onWritable() {
         stream.writable();
     }
 
-    /** Nothing more comes. */
+    /** Stops the watch; no further callbacks run. */
     void close() {
         closed = true;
         stream.close();
     }
 
-    private void tell(Runnable event) {
+    /** Evaluates the condition in a separate event loop task, because a sink must not call back into its shard. */
+    private void finishIf(BooleanSupplier condition) {
         loop.execute(() -> {
-            if (!closed) {
-                event.run();
+            if (!closed && condition.getAsBoolean()) {
+                close();
+                onDone.run();
             }
         });
     }
@@ -74,8 +70,8 @@ final class KeyWatch implements WatchSink {
     public void events(long watchId, long headerRevision, EventBatch batch, boolean fragment) {
         for (int i = 0; i < batch.size(); i++) {
             Change change = batch.change(i);
-            change.load(); // the listener runs after this call
-            tell(() -> listener.changed(this, change));
+            change.load(); // the change is used after this call has returned
+            finishIf(() -> until.test(change));
         }
     }
 
@@ -86,27 +82,27 @@ final class KeyWatch implements WatchSink {
 
     @Override
     public void rejected(String reason, long revision) {
-        tell(() -> listener.lost(this));
+        finishIf(() -> true);
     }
 
     @Override
     public void compacted(long watchId, long compactRevision) {
-        tell(() -> listener.lost(this));
+        finishIf(() -> true);
     }
 
     @Override
     public void fail(Throwable cause) {
-        tell(() -> listener.lost(this));
+        finishIf(() -> true);
     }
 
     @Override
     public boolean isWritable() {
-        return room.getAsBoolean();
+        return writable.getAsBoolean();
     }
 
     @Override
     public boolean takesPart() {
-        return room.getAsBoolean();
+        return writable.getAsBoolean();
     }
 
     @Override

@@ -7,6 +7,7 @@ package dev.nightjar.server.rpc;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
@@ -19,154 +20,144 @@ import dev.nightjar.core.apply.RangeQueries;
 import dev.nightjar.core.apply.RequestChecks;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.apply.TxnReader;
+import dev.nightjar.core.mvcc.FutureRevisionException;
+import dev.nightjar.core.mvcc.RangeCursor;
+import dev.nightjar.core.mvcc.RangeCursor.ReadTooLargeException;
 import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.core.mvcc.RangeResult;
 import dev.nightjar.core.mvcc.ReadEstimate;
+import dev.nightjar.core.mvcc.RevisionCompactedException;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.node.maintenance.StoreMaintenance.PhysicalCompaction;
 import dev.nightjar.server.node.proposal.PendingWrite;
-import dev.nightjar.server.rpc.AnswerSizes.Expected;
+import dev.nightjar.server.rpc.AnswerGate.Estimate;
+import dev.nightjar.server.rpc.AnswerGate.Estimator;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RequestBudget;
+import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import java.io.IOException;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The KV service. Each call runs on its own loop: writes are checked here and handed to the {@link Node}, reads are
- * answered from the store, ranges by {@link RangeCalls}.
+ * The KV service. Writes are validated here and proposed through the {@link Node}; reads are served from the store.
  *
- * <p>Next on a write's way: {@link dev.nightjar.server.node.proposal.ProposalBatcher}, through {@link Node#submit}.
+ * <p>A range with few keys and at most {@link LongReplies#MAX_UNCHUNKED_BYTES} is read and encoded on the event loop.
+ * Everything larger passes {@link AnswerGate} and is read on a reader thread, see {@link LongReplies}.
  */
-public final class KvService {
-    /**
-     * What a request may be.
-     *
-     * @param size of one that is to be replicated
-     * @param txnOps operations of a transaction
-     */
-    public record Limits(SizeLimit size, int txnOps) {}
+public final class KvService implements Services.Service {
+
+    /** The most keys that a range reads on the event loop; each takes about 100 ns. */
+    private static final long MAX_INLINE_KEYS = 1024;
 
     private final Node node;
-    private final Authority authority;
-    private final KvReplies replies;
-    private final RangeCalls ranges;
-    private final LongReplies longReplies;
-    private final AnswerGate gate;
-    private final ReadEstimate estimate;
     private final RequestObserver observer;
     private final SizeLimit maxSize;
+    private final KvReplies encoder;
+    private final LongReplies largeResponses;
+    private final AnswerGate admission;
+    private final ReadEstimate readEstimate;
     private final TxnLimits txnLimits;
 
-    public KvService(Node node, HeaderWriter headers, Authority authority, RequestObserver observer, Limits limits) {
+    public KvService(Node node, HeaderWriter headers, RequestObserver observer, SizeLimit maxSize, int maxTxnOps) {
         this.node = node;
-        this.authority = authority;
         this.observer = observer;
-        this.replies = new KvReplies(headers);
-        this.gate = new AnswerGate(node.answers().limitBytes() / 2);
-        this.longReplies = new LongReplies(node.readers(), node.answers(), replies);
-        this.ranges = new RangeCalls(node, replies, longReplies, observer, gate);
-        this.estimate = new ReadEstimate(node.store());
-        this.maxSize = limits.size;
-        this.txnLimits = new TxnLimits(limits.txnOps, estimate);
+        this.maxSize = maxSize;
+        this.encoder = new KvReplies(headers);
+        this.largeResponses = new LongReplies(node.readers(), node.answers(), encoder);
+        this.admission = new AnswerGate(node.answers().limitBytes() / 2);
+        this.readEstimate = new ReadEstimate(node.store());
+        this.txnLimits = new TxnLimits(maxTxnOps, readEstimate);
     }
 
-    /** {@code KV.Put}. */
-    void put(UnaryCall call, ByteBuf message) {
+    @Override
+    public void register(Services registry) {
+        registry.unary(KVGrpc.getRangeMethod(), AccessPolicy.USER, this::range);
+        registry.serverStream(
+                KVGrpc.getRangeStreamMethod(),
+                AccessPolicy.USER,
+                (call, authorization) -> new RangeStreamCall(call, authorization, node, encoder, maxSize.bytes()));
+        registry.rawUnary(KVGrpc.getPutMethod(), AccessPolicy.USER, this::put);
+        registry.rawUnary(KVGrpc.getDeleteRangeMethod(), AccessPolicy.USER, this::deleteRange);
+        registry.rawUnary(KVGrpc.getTxnMethod(), AccessPolicy.ANYONE, this::txn);
+        registry.rawUnary(KVGrpc.getCompactMethod(), AccessPolicy.ROOT_PROPOSAL, this::compact);
+    }
+
+    private void range(UnaryCall call, RangeRequest request) {
+        var _ = call.recordRequest(request.toByteArray());
+        ApiError error = RequestChecks.check(request);
+        if (error != null) {
+            call.fail(error);
+        } else if (!request.getSerializable() && node.isLearner()) {
+            call.fail(ApiError.NOT_FOR_LEARNERS);
+        } else {
+            RangeQuery query = RangeQueries.of(request);
+            read(
+                    call,
+                    request.getSerializable(),
+                    permissions -> permissions.check(request),
+                    () -> readRange(call, query));
+        }
+    }
+
+    private void put(UnaryCall call, ByteBuf message) {
         byte[] received = ByteBufUtil.getBytes(message);
         PutCommand put;
         byte[] body;
         try {
             put = PutCommand.parse(received);
-            body = call.take(
-                    put.hasUnknownFields()
-                            ? ProtoParser.parse(PutRequest.parser(), received).toByteArray()
-                            : received);
+            body = put.hasUnknownFields()
+                    ? ProtoParser.parse(PutRequest.parser(), received).toByteArray()
+                    : received;
         } catch (IOException e) {
-            call.finish(Messages.malformed(e));
+            call.finish(Errors.malformed(e));
             return;
         }
-        if (!admitWrite(call, message, put::check, may -> may.checkPut(put.key(), put.lease(), put.previous()))) {
+        var _ = call.recordRequest(body);
+        ApiError invalid = orTooLarge(put.check(), message);
+        if (!authorizeWrite(
+                call, invalid, permissions -> permissions.checkPut(put.key(), put.lease(), put.previous()))) {
             return;
         }
         long cost = RequestChecks.putCost(put.key().length, put.value().remaining());
-        if (node.rejectsForSpace(cost, call.raw().loop(), call::fail)) {
+        if (node.rejectsForSpace(cost, call.loop(), call::fail)) {
             return;
         }
-        ApiError error = orTooLarge(put.check(), message);
-        Expected expected = error == null && put.previous() ? sizes().expected(put.key()) : Expected.LITTLE;
-        write(call, CommandType.PUT, body, error, expected);
+        if (invalid != null) {
+            call.fail(invalid);
+        } else {
+            write(
+                    call,
+                    CommandType.PUT,
+                    body,
+                    put.previous() ? newEstimator().estimatePrevKv(put.key()) : Estimate.SMALL);
+        }
     }
 
-    /** {@code KV.DeleteRange}. */
-    void deleteRange(UnaryCall call, ByteBuf message) {
+    private void deleteRange(UnaryCall call, ByteBuf message) {
         DeleteRangeRequest request = call.parse(DeleteRangeRequest.parser(), message);
         if (request == null) {
             return;
         }
-        byte[] body = call.take(request.toByteArray());
-        if (!admitWrite(call, message, () -> RequestChecks.check(request), may -> may.check(request))) {
+        byte[] body = call.recordRequest(request.toByteArray());
+        ApiError invalid = orTooLarge(RequestChecks.check(request), message);
+        if (invalid != null) {
+            call.fail(invalid);
+        } else if (authorizeWrite(call, null, permissions -> permissions.check(request))) {
+            write(call, CommandType.DELETE_RANGE, body, newEstimator().estimate(request));
+        }
+    }
+
+    private void txn(UnaryCall call, ByteBuf message) {
+        // etcd serves an empty transaction to anonymous callers. Any other one is rejected before it is parsed.
+        if (message.isReadable()
+                && !call.authorizeRead(permissions -> permissions.view().checkUser(permissions.caller()))) {
             return;
         }
-        ApiError error = orTooLarge(RequestChecks.check(request), message);
-        Expected expected = error == null ? sizes().expected(request) : Expected.LITTLE;
-        write(call, CommandType.DELETE_RANGE, body, error, expected);
-    }
-
-    /** {@code KV.Compact}. */
-    void compact(UnaryCall call, ByteBuf message) {
-        CompactionRequest request = call.parse(CompactionRequest.parser(), message);
-        if (request == null) {
-            return;
-        }
-        ApiError error = orTooLarge(null, message);
-        if (error == null && request.getPhysical()) {
-            compactPhysically(call, request.toByteArray(), request.getRevision());
-        } else {
-            write(call, CommandType.COMPACTION, request.toByteArray(), error, Expected.LITTLE);
-        }
-    }
-
-    /** As in etcd, unknown fields count towards the size of a write. They do not enter the log. */
-    private @Nullable ApiError orTooLarge(@Nullable ApiError error, ByteBuf message) {
-        return error == null && maxSize.isExceededBy(message.readableBytes()) ? ApiError.REQUEST_TOO_LARGE : error;
-    }
-
-    /** Answers when history is gone; also when it was to be compacted already, as a way to wait for one that runs. */
-    private void compactPhysically(UnaryCall call, byte[] body, long revision) {
-        PhysicalCompaction place = node.waitForCompaction(call.raw().loop());
-        if (place == null) {
-            call.fail(ApiError.TOO_MANY_REQUESTS);
-            return;
-        }
-        call.ifUnanswered(place::leave);
-        write(call, new Write(CommandType.COMPACTION, body, Expected.LITTLE), null, result -> {
-            switch (result) {
-                case Result.Compacted accepted ->
-                    place.await(revision, error -> call.step(() -> compacted(call, error)));
-                case Result.Failed(ApiError why)
-                when why == ApiError.COMPACTED ->
-                    place.await(node.store().compactedRevision(), error -> call.fail(error == null ? why : error));
-                default -> {
-                    place.leave();
-                    complete(call, result);
-                }
-            }
-        });
-    }
-
-    private void compacted(UnaryCall call, @Nullable ApiError error) {
-        if (error == null) {
-            call.reply(replies.header(call.raw(), node.store().publishedRevision()));
-        } else {
-            call.fail(error);
-        }
-    }
-
-    /** {@code KV.Txn}. */
-    public void txn(UnaryCall call, ByteBuf message) {
         TxnRequest request;
         try {
             request = ProtoParser.parseRequest(TxnRequest.parser(), message.nioBuffer(), txnLimits.maxTotalOps());
@@ -174,186 +165,267 @@ public final class KvService {
             call.fail(ApiError.TOO_MANY_OPS);
             return;
         } catch (InvalidProtocolBufferException e) {
-            call.finish(Messages.malformed(e));
+            call.finish(Errors.malformed(e));
             return;
         }
-        byte[] body = call.take(request.toByteArray());
-        if (!RequestChecks.isReadOnly(request)
-                && !admitWrite(
-                        call,
-                        message,
-                        () -> RequestChecks.check(request, txnLimits.maxOps()),
-                        may -> may.check(request))) {
-            return;
-        }
-        if (node.rejectsForSpace(RequestChecks.cost(request), call.raw().loop(), call::fail)) {
-            return;
-        }
-        ApiError error = RequestChecks.check(request, txnLimits.maxOps());
-        if (error != null || !RequestChecks.isReadOnly(request)) {
-            writeTxn(call, request, body, orTooLarge(error, message));
+        byte[] body = call.recordRequest(request.toByteArray());
+        Authorization.Check check = permissions -> permissions.check(request);
+        ApiError invalid = RequestChecks.check(request, txnLimits.maxOps());
+        if (!RequestChecks.isReadOnly(request)) {
+            writeTxn(call, request, body, orTooLarge(invalid, message), check);
+        } else if (invalid != null) {
+            call.fail(invalid);
         } else if (!call.raw().tryRetain(body.length + TxnLimits.parsedBytes(request))) {
-            call.finish(RequestBudget.TOO_MANY_BYTES); // a read keeps the parsed request while it waits
-        } else if (RequestChecks.isSerializable(request)) {
-            read(call, may -> may.check(request), () -> readTxn(call, request));
+            call.finish(RequestBudget.TOO_MANY_BYTES); // a read retains the parsed request while it waits
         } else {
-            call.afterReadBarrier(node, () -> read(call, may -> may.check(request), () -> readTxn(call, request)));
+            read(call, RequestChecks.isSerializable(request), check, () -> readTxn(call, request));
         }
     }
 
-    private void writeTxn(UnaryCall call, TxnRequest request, byte[] body, @Nullable ApiError refused) {
-        ApiError error = refused;
-        if (error == null && txnLimits.isExceededBy(request)) {
-            error = ApiError.TOO_MANY_OPS;
+    private void writeTxn(
+            UnaryCall call, TxnRequest request, byte[] body, @Nullable ApiError invalid, Authorization.Check check) {
+        if (!authorizeWrite(call, invalid, check)
+                || node.rejectsForSpace(RequestChecks.cost(request), call.loop(), call::fail)) {
+            return;
         }
-        write(call, CommandType.TXN, body, error, error == null ? sizes().expected(request) : Expected.LITTLE);
+        if (invalid != null) {
+            call.fail(invalid);
+        } else if (txnLimits.isExceededBy(request)) {
+            call.fail(ApiError.TOO_MANY_OPS);
+        } else {
+            write(call, CommandType.TXN, body, newEstimator().estimate(request));
+        }
     }
 
-    private void readTxn(UnaryCall call, TxnRequest request) {
-        long startNanos = System.nanoTime();
-        whenRoom(call, sizes().expected(request), () -> call.onReader(node, () -> readNow(call, request, startNanos)));
-    }
-
-    /** On a reader thread: what the loop is to do then. */
-    private Runnable readNow(UnaryCall call, TxnRequest request, long startNanos) {
-        Result result = TxnReader.read(node.store(), request, node.answers());
-        return () -> {
-            long endNanos = System.nanoTime();
-            observer.txnRead(!(result instanceof Result.Failed), endNanos - startNanos, call.request());
-            call.stepDone("read", startNanos, endNanos);
-            call.holds(() -> node.answers().release(result.heldBytes()));
-            complete(call, result);
-        };
-    }
-
-    private AnswerSizes sizes() {
-        return new AnswerSizes(estimate::heldBytes, estimate::sortBytes);
-    }
-
-    /** Goes on when connection and process have room for an answer of this size. */
-    private void whenRoom(UnaryCall call, Expected expected, Runnable go) {
-        call.raw().whenRoom(expected.answerBytes(), () -> gate.whenFree(call, expected.memoryBytes(), go));
-    }
-
-    /** {@code KV.Range}. */
-    void range(UnaryCall call, ByteBuf message) {
-        RangeRequest request = call.parse(RangeRequest.parser(), message);
+    private void compact(UnaryCall call, ByteBuf message) {
+        CompactionRequest request = call.parse(CompactionRequest.parser(), message);
         if (request == null) {
             return;
         }
-        var _ = call.take(request.toByteArray());
-        ApiError error = RequestChecks.check(request);
-        if (error != null) {
-            call.fail(error);
+        if (maxSize.isExceededBy(message.readableBytes())) {
+            call.fail(ApiError.REQUEST_TOO_LARGE);
+        } else if (request.getPhysical()) {
+            compactPhysically(call, request);
+        } else {
+            write(call, CommandType.COMPACTION, request.toByteArray(), Estimate.SMALL);
+        }
+    }
+
+    /**
+     * Responds once the history has been removed. A request for a revision that is already compacted waits too, so that
+     * clients can wait for a running compaction.
+     */
+    private void compactPhysically(UnaryCall call, CompactionRequest request) {
+        PhysicalCompaction waiter = node.waitForCompaction(call.loop());
+        if (waiter == null) {
+            call.fail(ApiError.TOO_MANY_REQUESTS);
             return;
         }
-        RangeQuery query = RangeQueries.of(request);
-        if (request.getSerializable()) {
-            read(call, may -> may.check(request), () -> ranges.answer(call, query));
-        } else if (node.isLearner()) {
-            call.fail(ApiError.NOT_FOR_LEARNERS);
+        call.onAbort(waiter::leave);
+        Consumer<Result> callback = result -> {
+            if (result instanceof Result.Compacted) {
+                waiter.await(request.getRevision(), error -> call.runStep(() -> onCompacted(call, error)));
+            } else if (result instanceof Result.Failed(ApiError cause) && cause == ApiError.COMPACTED) {
+                waiter.await(node.store().compactedRevision(), error -> call.fail(error == null ? cause : error));
+            } else {
+                waiter.leave();
+                respond(call, result);
+            }
+        };
+        admission.admit(
+                call, Estimate.SMALL, () -> propose(call, CommandType.COMPACTION, request.toByteArray(), callback));
+    }
+
+    private void onCompacted(UnaryCall call, @Nullable ApiError error) {
+        if (error == null) {
+            call.respond(encoder.header(call.raw(), node.store().publishedRevision()));
         } else {
-            call.afterReadBarrier(node, () -> read(call, may -> may.check(request), () -> ranges.answer(call, query)));
+            call.fail(error);
         }
+    }
+
+    private Estimator newEstimator() {
+        return new Estimator(readEstimate::heldBytes, readEstimate::sortBytes);
+    }
+
+    // Writes
+
+    /** As in etcd, unknown fields count towards the size of a write. They do not enter the log. */
+    private @Nullable ApiError orTooLarge(@Nullable ApiError error, ByteBuf message) {
+        return error == null && maxSize.isExceededBy(message.readableBytes()) ? ApiError.REQUEST_TOO_LARGE : error;
     }
 
     /**
      * Authorizes a write before it can raise the quota alarm or enter the log; apply checks it again. As in etcd, an
      * invalid request is reported as such, whatever the user's permissions.
      */
-    private boolean admitWrite(
-            UnaryCall call, ByteBuf message, Supplier<@Nullable ApiError> validation, Authorization.Check check) {
-        if (!authority.isEnabled()) {
+    private boolean authorizeWrite(UnaryCall call, @Nullable ApiError invalid, Authorization.Check check) {
+        if (!node.registries().auth().view().enabled()) {
             return true;
         }
-        ApiError invalid = orTooLarge(validation.get(), message);
         if (invalid != null) {
             call.fail(invalid);
             return false;
         }
-        return call.admitWrite(check);
+        return call.authorizeWrite(check);
     }
 
-    /**
-     * Reads what the caller may read. As this does not go through the log, what the caller may do is looked at again
-     * when the answer is there.
-     */
-    private void read(UnaryCall call, Authorization.Check check, Runnable read) {
-        if (call.admitRead(check)) {
-            call.reauthorizeBeforeResponse(may -> {
-                ApiError denied = check.apply(may);
-                return denied == null ? may.view().checkStillCurrent(may.caller()) : denied;
-            });
-            read.run();
-        }
+    private void write(UnaryCall call, CommandType type, byte[] body, Estimate estimate) {
+        admission.admit(call, estimate, () -> propose(call, type, body, result -> respond(call, result)));
     }
 
-    /** {@code KV.RangeStream}. */
-    RawCall.Listener rangeStream(RawCall call, Authorization authorization) {
-        return new RangeStreamCall(call, node, replies, maxSize.bytes(), authorization);
-    }
-
-    private void write(UnaryCall call, CommandType type, byte[] body, @Nullable ApiError refused, Expected expected) {
-        write(call, new Write(type, body, expected), refused, result -> complete(call, result));
-    }
-
-    /** A command, and how large its answer may become. */
-    private record Write(CommandType type, byte[] body, Expected expected) {}
-
-    private void write(UnaryCall call, Write write, @Nullable ApiError refused, Consumer<Result> then) {
-        if (refused != null) {
-            then.accept(new Result.Failed(refused));
-        } else {
-            whenRoom(call, write.expected, () -> submit(call, write, then));
-        }
-    }
-
-    private void submit(UnaryCall call, Write write, Consumer<Result> then) {
+    private void propose(UnaryCall call, CommandType type, byte[] body, Consumer<Result> callback) {
         if (!call.reauthorize()) {
             call.release();
             return;
         }
         long startNanos = System.nanoTime();
-        PendingWrite pending =
-                new PendingWrite(write.type, write.body, call.raw().loop()) {
-                    @Override
-                    protected void complete(Result result) {
-                        ApiError error = result instanceof Result.Failed failed ? failed.error() : null;
-                        observer.written(write.type.label(), error, System.nanoTime() - startNanos);
-                        tellSteps();
-                        then.accept(result);
-                    }
-                };
+        PendingWrite pending = new PendingWrite(type, body, call.loop()) {
+            @Override
+            protected void complete(Result result) {
+                observer.written(type.label(), result.errorOrNull(), System.nanoTime() - startNanos);
+                tellSteps();
+                callback.accept(result);
+            }
+        };
         if (call.isTraced()) {
-            pending.trace(call::stepDone);
+            pending.trace(call::recordStep);
         }
         node.submit(pending.by(call.caller()));
     }
 
-    private void complete(UnaryCall call, Result result) {
-        RawCall raw = call.raw();
-        switch (result) {
-            case Result.Deferred deferred -> longReplies.answer(call, deferred);
-            case Result.Deleted deleted -> call.lastStep(() -> call.reply(replies.deleted(raw, deleted)));
-            case Result.Txn txn -> call.lastStep(() -> call.reply(replies.txn(raw, txn)));
-            case Result.Put put -> call.lastStep(() -> call.reply(replies.put(raw, put)));
-            case Result.Unanswered unanswered ->
-                throw new IllegalStateException("a call waits for a result that nobody was to wait for");
-            case Result.MembersChanged changed ->
-                throw new IllegalStateException("a call about keys got an answer about members");
-            case Result.Renewed _ -> throw new IllegalStateException("a KV call got the result of a renewal");
-            case Result.Compacted compacted -> header(call, compacted.revision());
-            case Result.MemberStored stored -> header(call, stored.revision());
-            case Result.Alarms alarms -> header(call, alarms.revision());
-            case Result.Leased leased -> header(call, leased.revision());
-            case Result.VersionSet set -> header(call, set.revision());
-            case Result.AuthChanged changed -> header(call, changed.revision());
-            case Result.LoggedIn loggedIn -> header(call, loggedIn.revision());
-            case Result.Failed failed -> call.lastStep(() -> call.fail(failed.error()));
+    private void respond(UnaryCall call, Result result) {
+        if (result instanceof Result.Deferred deferred) {
+            largeResponses.respond(call, deferred);
+            return;
+        }
+        call.runFinalStep(() -> {
+            switch (result) {
+                case Result.Put put -> call.respond(encoder.put(call.raw(), put));
+                case Result.Deleted deleted -> call.respond(encoder.deleteRange(call.raw(), deleted));
+                case Result.Txn txn -> call.respond(encoder.txn(call.raw(), txn));
+                case Result.Compacted compacted -> call.respond(encoder.header(call.raw(), compacted.revision()));
+                case Result.Failed failed -> call.fail(failed.error());
+                default -> throw new IllegalStateException("unexpected result for a KV request: " + result);
+            }
+        });
+    }
+
+    // Reads
+
+    /** Runs an authorized read. Reads bypass the log, so permissions are checked again when the response is ready. */
+    private void read(UnaryCall call, boolean serializable, Authorization.Check check, Runnable read) {
+        Runnable authorizedRead = () -> {
+            if (call.authorizeRead(check)) {
+                call.reauthorizeBeforeResponse(permissions -> {
+                    ApiError denied = check.apply(permissions);
+                    return denied == null ? permissions.view().checkStillCurrent(permissions.caller()) : denied;
+                });
+                read.run();
+            }
+        };
+        if (serializable) {
+            authorizedRead.run();
+        } else {
+            call.afterReadBarrier(node, authorizedRead);
         }
     }
 
-    private void header(UnaryCall call, long revision) {
-        call.lastStep(() -> call.reply(replies.header(call.raw(), revision)));
+    private void readTxn(UnaryCall call, TxnRequest request) {
+        long startNanos = System.nanoTime();
+        Supplier<Runnable> work = () -> {
+            Result result = TxnReader.read(node.store(), request, node.answers());
+            return () -> {
+                long endNanos = System.nanoTime();
+                observer.txnRead(result.errorOrNull() == null, endNanos - startNanos, call.recordedRequest());
+                call.recordStep("read", startNanos, endNanos);
+                call.onRelease(() -> node.answers().release(result.heldBytes()));
+                respond(call, result);
+            };
+        };
+        admission.admit(call, newEstimator().estimate(request), () -> call.offload(node.readers(), work));
+    }
+
+    /** Reads nothing until the client has consumed enough of its earlier responses. */
+    private void readRange(UnaryCall call, RangeQuery query) {
+        RawCall raw = call.raw();
+        raw.whenRoom(0, () -> {
+            Runnable response = observeRange(call, () -> readInline(call, query));
+            if (response != null) {
+                response.run();
+                return;
+            }
+            long responseBytes =
+                    raw.compresses() ? 2 * LongReplies.MAX_COMPRESSED_BYTES : LongReplies.MAX_UNCHUNKED_BYTES;
+            Runnable read = () -> call.offload(node.readers(), () -> readLarge(call, query));
+            raw.whenRoom(
+                    responseBytes,
+                    () -> admission.acquire(call, AnswerGate.zeroIfSmall(readEstimate.sortBytes(query)), read));
+        });
+    }
+
+    /** Returns the step that sends the response, or null, without having copied values, if the range is large. */
+    private @Nullable Runnable readInline(UnaryCall call, RangeQuery query) {
+        if (query.isSingleKey()) {
+            return node.store().range(query, result -> encodeSingleKey(call, query, result));
+        }
+        try (RangeCursor cursor = node.store().shortCursor(query, MAX_INLINE_KEYS, node.answers())) {
+            if (cursor == null || cursor.bytes() > LongReplies.MAX_UNCHUNKED_BYTES) {
+                return null;
+            }
+            ByteBuf response = encoder.range(call.raw(), headerRevision(query, cursor.revision()), cursor);
+            return () -> call.respond(response);
+        }
+    }
+
+    private @Nullable Runnable encodeSingleKey(UnaryCall call, RangeQuery query, RangeResult result) {
+        if (KvReplies.maxRangeBytes(result, query.keysOnly()) > LongReplies.MAX_UNCHUNKED_BYTES) {
+            return null;
+        }
+        ByteBuf response =
+                encoder.range(call.raw(), headerRevision(query, result.revision()), result, query.keysOnly());
+        return () -> call.respond(response);
+    }
+
+    /** Runs on a reader thread and returns the step that sends the response. */
+    private Runnable readLarge(UnaryCall call, RangeQuery query) {
+        Runnable response = observeRange(call, () -> {
+            RangeCursor cursor = node.store().cursor(query, node.answers());
+            return largeResponses.prepare(
+                    call, encoder.rangeEnvelope(headerRevision(query, cursor.revision()), cursor), cursor);
+        });
+        return () -> call.runFinalStep(Objects.requireNonNull(response));
+    }
+
+    /** The header carries the current revision even if an older one was read. */
+    private long headerRevision(RangeQuery query, long readRevision) {
+        return query.revision() > 0 ? node.store().publishedRevision() : readRevision;
+    }
+
+    /** Runs a read, maps its exceptions to error responses, and records its latency unless it returns null. */
+    private @Nullable Runnable observeRange(UnaryCall call, Supplier<@Nullable Runnable> read) {
+        long startNanos = System.nanoTime();
+        Status failure;
+        try {
+            Runnable response = read.get();
+            if (response != null) {
+                recordRange(call, true, startNanos);
+            }
+            return response;
+        } catch (RevisionCompactedException e) {
+            failure = Errors.status(ApiError.COMPACTED);
+        } catch (FutureRevisionException e) {
+            failure = Errors.status(ApiError.FUTURE_REVISION);
+        } catch (ReadTooLargeException e) {
+            failure = LongReplies.NO_MEMORY;
+        }
+        recordRange(call, false, startNanos);
+        return () -> call.finish(failure);
+    }
+
+    private void recordRange(UnaryCall call, boolean success, long startNanos) {
+        long endNanos = System.nanoTime();
+        observer.ranged(success, endNanos - startNanos, call.recordedRequest());
+        call.recordStep("read", startNanos, endNanos);
     }
 }

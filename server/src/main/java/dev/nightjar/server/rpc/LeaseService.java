@@ -8,13 +8,14 @@ import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
 import dev.nightjar.api.etcdserverpb.LeaseGrantResponse;
-import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
+import dev.nightjar.api.etcdserverpb.LeaseGrpc;
 import dev.nightjar.api.etcdserverpb.LeaseLeasesResponse;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeResponse;
 import dev.nightjar.api.etcdserverpb.LeaseStatus;
 import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveRequest;
 import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveResponse;
+import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.LeaseCommand;
@@ -43,80 +44,77 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** The Lease service. Runs on the calls' loops; renewals are {@link KeepAliveStream}'s. */
-public final class LeaseService {
-    /** The longest time that a lease may be given: some centuries. */
-    private static final long MOST_TTL_SECONDS = 9_000_000_000L;
+/** The Lease service. Renewals are handled by {@link KeepAliveStream}. */
+public final class LeaseService implements Services.Service {
 
-    /** Bytes that a lease is counted as against the storage quota. */
-    private static final long COST_BYTES = 64;
+    /** As in etcd. */
+    private static final long MAX_TTL_SECONDS = 9_000_000_000L;
 
-    /** Bytes of a lease in the list of all, at most. */
-    private static final int LISTED_BYTES = 13;
+    /** Bytes that a lease is charged against the storage quota. */
+    private static final long QUOTA_COST_BYTES = 64;
 
-    /** What tells that there is no such lease. */
-    private static final long NO_LEASE = -1;
+    /** Maximum encoded size of one lease in a LeaseLeases response. */
+    private static final int MAX_STATUS_BYTES = 13;
+
+    private static final long TTL_NOT_FOUND = -1;
 
     private final Node node;
-    private final Authority authority;
     private final Lessor lessor;
     private final HeaderWriter headers;
     private final RequestObserver observer;
-    private final long leastTtlSeconds;
-    private final ConcurrentHashMap<EventLoop, Renewals> renewals = new ConcurrentHashMap<>();
+    private final long minTtlSeconds;
+    private final ConcurrentHashMap<EventLoop, Renewals> renewalsByLoop = new ConcurrentHashMap<>();
 
-    /** @param electionTimeout a lease lasts longer than it takes to find a new leader */
-    public LeaseService(
-            Node node, HeaderWriter headers, Authority authority, RequestObserver observer, Duration electionTimeout) {
+    /** @param electionTimeout determines the minimum TTL, so that a lease outlasts an election */
+    public LeaseService(Node node, HeaderWriter headers, RequestObserver observer, Duration electionTimeout) {
         this.node = node;
-        this.authority = authority;
         this.lessor = node.lessor();
         this.headers = headers;
         this.observer = observer;
-        this.leastTtlSeconds = (electionTimeout.toMillis() * 3 / 2 + 999) / 1000;
+        this.minTtlSeconds = Math.ceilDiv(electionTimeout.toMillis() * 3 / 2, 1000);
     }
 
-    /** {@code Lease.LeaseGrant}. */
-    void grant(UnaryCall call, ByteBuf message) {
-        LeaseGrantRequest request = call.parse(LeaseGrantRequest.parser(), message);
-        if (request == null) {
+    @Override
+    public void register(Services registry) {
+        registry.unary(LeaseGrpc.getLeaseGrantMethod(), AccessPolicy.USER_PROPOSAL, this::leaseGrant);
+        registry.unary(LeaseGrpc.getLeaseRevokeMethod(), AccessPolicy.USER, this::leaseRevoke);
+        registry.bidirectional(LeaseGrpc.getLeaseKeepAliveMethod(), this::leaseKeepAlive);
+        registry.unary(LeaseGrpc.getLeaseTimeToLiveMethod(), AccessPolicy.USER, this::leaseTimeToLive);
+        registry.unary(LeaseGrpc.getLeaseLeasesMethod(), AccessPolicy.USER, (call, _) -> leaseLeases(call));
+    }
+
+    private void leaseGrant(UnaryCall call, LeaseGrantRequest request) {
+        if (node.rejectsForSpace(QUOTA_COST_BYTES, call.loop(), call::fail)) {
             return;
         }
-        if (node.rejectsForSpace(COST_BYTES, call.raw().loop(), call::fail)) {
-            return;
-        }
-        if (request.getTTL() > MOST_TTL_SECONDS) {
+        if (request.getTTL() > MAX_TTL_SECONDS) {
             call.fail(ApiError.LEASE_TTL_TOO_LARGE);
-        } else {
-            grant(call, request.getID(), request.getTTL(), call::fail, (id, ttl, revision) -> {
-                LeaseGrantResponse response = LeaseGrantResponse.newBuilder()
-                        .setHeader(headers.message(revision))
-                        .setID(id)
-                        .setTTL(ttl)
-                        .build();
-                call.reply(Messages.frame(call.raw(), response));
-            });
+            return;
         }
-    }
-
-    /** Is told of a new lease. */
-    interface Granted {
-        void granted(long id, long ttlSeconds, long revision);
-    }
-
-    /** Makes a lease for a call; its id is chosen here if it is 0, and a time that is too short made longer. */
-    void grant(UnaryCall call, long wantedId, long wantedTtl, Consumer<ApiError> failed, Granted then) {
-        long id = wantedId == 0 ? freeId() : wantedId;
-        long ttl = Math.max(wantedTtl, leastTtlSeconds);
-        byte[] command = new LeaseCommand(id, ttl, Lessor.NO_TIME).encode();
-        write(call, CommandType.LEASE_GRANT, command, failed, leased -> {
-            observer.leaseGranted(ttl);
-            then.granted(id, ttl, leased.revision());
+        long id = request.getID() == 0 ? newLeaseId() : request.getID();
+        grant(call, id, request.getTTL(), call::fail, granted -> {
+            var response = LeaseGrantResponse.newBuilder().setID(id).setTTL(granted.ttlSeconds());
+            call.respond(response.setHeader(headers.message(granted.revision())).build());
         });
     }
 
-    /** A random id that no lease has. */
-    long freeId() {
+    /** Proposes a lease, with its TTL raised to the minimum if necessary. */
+    void grant(
+            UnaryCall call,
+            long id,
+            long requestedTtlSeconds,
+            Consumer<ApiError> onError,
+            Consumer<Result.Leased> onGranted) {
+        long ttlSeconds = Math.max(requestedTtlSeconds, minTtlSeconds);
+        byte[] body = new LeaseCommand(id, ttlSeconds, Lessor.NO_TIME).encode();
+        propose(call, CommandType.LEASE_GRANT, body, onError, granted -> {
+            observer.leaseGranted(ttlSeconds);
+            onGranted.accept(granted);
+        });
+    }
+
+    /** Returns a random ID that is not in use. */
+    long newLeaseId() {
         long id;
         do {
             id = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
@@ -124,144 +122,126 @@ public final class LeaseService {
         return id;
     }
 
-    /** {@code Lease.LeaseRevoke}. */
-    void revoke(UnaryCall call, ByteBuf message) {
-        LeaseRevokeRequest request = call.parse(LeaseRevokeRequest.parser(), message);
-        if (request == null || !call.admitWrite(may -> may.checkLease(Access.WRITE, request.getID()))) {
-            return;
-        }
-        write(
-                call,
-                CommandType.LEASE_REVOKE,
-                request.toByteArray(),
-                call::fail,
-                leased -> call.reply(Messages.frame(
-                        call.raw(),
-                        LeaseRevokeResponse.newBuilder()
-                                .setHeader(headers.message(leased.revision()))
-                                .build())));
-    }
-
-    private void write(
-            UnaryCall call, CommandType type, byte[] body, Consumer<ApiError> failed, Consumer<Result.Leased> then) {
-        long startNanos = System.nanoTime();
-        node.submit(PendingWrite.of(type, body, call.raw().loop(), result -> {
-                    ApiError error = result instanceof Result.Failed(ApiError why) ? why : null;
-                    observer.written(type.label(), error, System.nanoTime() - startNanos);
-                    if (error != null) {
-                        failed.accept(error);
-                    } else {
-                        call.step(() -> then.accept((Result.Leased) result));
-                    }
-                })
-                .by(call.caller()));
-    }
-
-    /** {@code Lease.LeaseTimeToLive}; the keys are collected on a reader thread, as there may be many. */
-    void timeToLive(UnaryCall call, ByteBuf message) {
-        LeaseTimeToLiveRequest request = call.parse(LeaseTimeToLiveRequest.parser(), message);
-        if (request == null) {
-            return;
-        }
-        node.afterReadBarrier(
-                call.raw().loop(),
-                error -> { // another member may just have granted it
-                    if (error != null) {
-                        call.fail(withoutLeader(node, error));
-                    } else if (call.reauthorize()) {
-                        call.step(() -> timeToLive(call, request));
-                    }
-                });
-    }
-
-    /** Whoever asks for the time of a lease is told why there is nobody who has it. */
-    static ApiError withoutLeader(Node node, ApiError error) {
-        return error == ApiError.TIMEOUT && !node.leaderKnown() ? ApiError.NO_LEADER : error;
-    }
-
-    private void timeToLive(UnaryCall call, LeaseTimeToLiveRequest request) {
-        Lease lease = lessor.find(request.getID());
-        LeaseTimeToLiveResponse.Builder response = LeaseTimeToLiveResponse.newBuilder()
-                .setHeader(headers.message(node.store().publishedRevision()))
-                .setID(request.getID())
-                .setTTL(lease == null ? NO_LEASE : remainingSeconds(lease))
-                .setGrantedTTL(lease == null ? 0 : lease.ttlSeconds());
-        if (lease == null || !request.getKeys()) {
-            call.reply(Messages.frame(call.raw(), response.build()));
-        } else {
-            NavigableSet<byte[]> keys = new TreeSet<>(Arrays::compareUnsigned); // what is shown is what was checked
-            Caller caller = call.caller();
-            Supplier<@Nullable ApiError> check = () -> {
-                keys.addAll(lease.keys());
-                return authority.permissions(caller).checkLease(Access.READ, keys);
-            };
-            replyLong(call, check, () -> {
-                keys.forEach(key -> response.addKeys(UnsafeByteOperations.unsafeWrap(key)));
-                return response.build();
+    private void leaseRevoke(UnaryCall call, LeaseRevokeRequest request) {
+        if (call.authorizeWrite(permissions -> permissions.checkLease(Access.WRITE, request.getID()))) {
+            propose(call, CommandType.LEASE_REVOKE, request.toByteArray(), call::fail, revoked -> {
+                ResponseHeader header = headers.message(revoked.revision());
+                call.respond(LeaseRevokeResponse.newBuilder().setHeader(header).build());
             });
         }
     }
 
-    /** Never more than was granted, though it may last a little longer: clients reckon with that. */
-    private long remainingSeconds(Lease lease) {
-        return Math.clamp(lessor.remainingMillis(lease) / 1000, 0, lease.ttlSeconds());
-    }
-
-    /** {@code Lease.LeaseLeases}: those that end first come first. */
-    void leases(UnaryCall call, ByteBuf message) {
-        if (call.parse(LeaseLeasesRequest.parser(), message) == null) {
-            return;
-        }
-        long bytes = (long) LISTED_BYTES * lessor.all().size();
-        call.raw().whenRoom(bytes, () -> {
-            if (call.reauthorize()) {
-                Caller caller = call.caller();
-                replyLong(call, () -> mayReadAll(caller), this::all);
+    private void propose(
+            UnaryCall call,
+            CommandType type,
+            byte[] body,
+            Consumer<ApiError> onError,
+            Consumer<Result.Leased> onSuccess) {
+        long startNanos = System.nanoTime();
+        call.propose(node, type, body, result -> {
+            ApiError error = result.errorOrNull();
+            observer.written(type.label(), error, System.nanoTime() - startNanos);
+            if (error != null) {
+                onError.accept(error);
+            } else {
+                call.runStep(() -> onSuccess.accept((Result.Leased) result));
             }
         });
     }
 
-    /** Whoever sees a lease knows of its keys. */
-    private @Nullable ApiError mayReadAll(Caller caller) {
-        if (authority.view().checkRoot(caller) == null) {
+    private RawCall.Listener leaseKeepAlive(RawCall call, Authorization authorization) {
+        Renewals renewals = renewalsByLoop.computeIfAbsent(call.loop(), node::openRenewals);
+        return new KeepAliveStream(call, node, renewals, headers, observer, authorization);
+    }
+
+    /** Waits for a read barrier, because another member may just have granted the lease. */
+    private void leaseTimeToLive(UnaryCall call, LeaseTimeToLiveRequest request) {
+        node.afterReadBarrier(call.loop(), error -> {
+            if (error != null) {
+                call.finish(KeepAliveStream.leaderErrorStatus(node, error));
+            } else if (call.reauthorize()) {
+                call.runStep(() -> respondTimeToLive(call, request));
+            }
+        });
+    }
+
+    private void respondTimeToLive(UnaryCall call, LeaseTimeToLiveRequest request) {
+        Lease lease = lessor.find(request.getID());
+        LeaseTimeToLiveResponse.Builder response = LeaseTimeToLiveResponse.newBuilder()
+                .setHeader(headers.message(node.store().publishedRevision()))
+                .setID(request.getID())
+                .setTTL(lease == null ? TTL_NOT_FOUND : remainingSeconds(lease))
+                .setGrantedTTL(lease == null ? 0 : lease.ttlSeconds());
+        if (lease == null || !request.getKeys()) {
+            call.respond(response.build());
+            return;
+        }
+        // A copy, so that the response lists exactly the keys that were authorized.
+        NavigableSet<byte[]> keys = new TreeSet<>(Arrays::compareUnsigned);
+        Caller caller = call.caller();
+        Supplier<@Nullable ApiError> check = () -> {
+            keys.addAll(lease.keys());
+            return node.registries().permissions(caller).checkLease(Access.READ, keys);
+        };
+        respondOnReader(call, check, () -> {
+            keys.forEach(key -> response.addKeys(UnsafeByteOperations.unsafeWrap(key)));
+            return response.build();
+        });
+    }
+
+    /** Clients assume that this never exceeds the granted TTL, although a lease may last slightly longer. */
+    private long remainingSeconds(Lease lease) {
+        return Math.clamp(lessor.remainingMillis(lease) / 1000, 0, lease.ttlSeconds());
+    }
+
+    private void leaseLeases(UnaryCall call) {
+        call.raw().whenRoom((long) MAX_STATUS_BYTES * lessor.all().size(), () -> {
+            if (call.reauthorize()) {
+                Caller caller = call.caller();
+                respondOnReader(call, () -> checkReadAllLeases(caller), this::listLeases);
+            }
+        });
+    }
+
+    /** A lease ID reveals the attached keys, so listing requires read permission on all of them. */
+    private @Nullable ApiError checkReadAllLeases(Caller caller) {
+        RequestPermissions permissions = node.registries().permissions(caller);
+        if (permissions.view().checkRoot(caller) == null) {
             return null;
         }
-        RequestPermissions may = authority.permissions(caller);
         return lessor.all().stream()
-                .map(lease -> may.checkLease(Access.READ, lease.id()))
+                .map(lease -> permissions.checkLease(Access.READ, lease.id()))
                 .filter(Objects::nonNull)
                 .findFirst()
                 .orElse(null);
     }
 
-    private record Left(long id, long millis) {}
-
-    private LeaseLeasesResponse all() {
+    /** Lists the leases in order of expiry. */
+    private LeaseLeasesResponse listLeases() {
+        record Remaining(long id, long millis) {}
         LeaseLeasesResponse.Builder response = LeaseLeasesResponse.newBuilder()
                 .setHeader(headers.message(node.store().publishedRevision()));
         lessor.all().stream()
-                .map(lease -> new Left(lease.id(), lessor.remainingMillis(lease)))
-                .sorted(Comparator.comparingLong(Left::millis))
-                .forEach(left -> response.addLeases(LeaseStatus.newBuilder().setID(left.id)));
+                .map(lease -> new Remaining(lease.id(), lessor.remainingMillis(lease)))
+                .sorted(Comparator.comparingLong(Remaining::millis))
+                .forEach(lease -> response.addLeases(LeaseStatus.newBuilder().setID(lease.id)));
         return response.build();
     }
 
-    /** Has a reader thread make and encode an answer, unless the caller may not have it. */
-    private void replyLong(UnaryCall call, Supplier<@Nullable ApiError> check, Supplier<MessageLite> response) {
+    /** Authorizes, builds and encodes a potentially large response on a reader thread. */
+    private void respondOnReader(UnaryCall call, Supplier<@Nullable ApiError> check, Supplier<MessageLite> response) {
         call.reauthorizeBeforeResponse(Authorization.Check.NONE);
-        call.onReader(node, () -> {
+        call.offload(node.readers(), () -> {
             ApiError denied = check.get();
             if (denied != null) {
-                return () -> call.lastStep(() -> call.fail(denied));
+                return () -> call.runFinalStep(() -> call.fail(denied));
             }
-            byte[] framed = Messages.frame(response.get());
-            return () -> call.lastStep(() -> call.reply(Unpooled.wrappedBuffer(framed)));
+            MessageLite message = response.get();
+            ByteBuf framed = Proto.frame(
+                    Unpooled.wrappedBuffer(new byte[Proto.PREFIX_BYTES + message.getSerializedSize()])
+                            .clear(),
+                    message);
+            return () -> call.runFinalStep(() -> call.respond(framed));
         });
-    }
-
-    /** {@code Lease.LeaseKeepAlive}. */
-    RawCall.Listener keepAlive(RawCall call, Authorization authorization) {
-        Renewals log = renewals.computeIfAbsent(call.loop(), node::openRenewals);
-        return new KeepAliveStream(call, node, log, headers, observer, authorization);
     }
 }

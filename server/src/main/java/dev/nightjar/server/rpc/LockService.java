@@ -5,66 +5,56 @@
 package dev.nightjar.server.rpc;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.ResponseHeader;
+import dev.nightjar.api.v3lockpb.LockGrpc;
 import dev.nightjar.api.v3lockpb.LockRequest;
 import dev.nightjar.api.v3lockpb.LockResponse;
 import dev.nightjar.api.v3lockpb.UnlockRequest;
 import dev.nightjar.api.v3lockpb.UnlockResponse;
-import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.server.node.Node;
-import io.netty.buffer.ByteBuf;
 
-/** The Lock service, for clients that have no library that locks. On the calls' loops; see {@link Contest}. */
-public final class LockService {
+/** The Lock service, for clients without a locking library. See {@link Contest}. */
+public final class LockService implements Services.Service {
+
     private final Node node;
     private final HeaderWriter headers;
-    private final Contest contest;
+    private final Contest queue;
 
-    public LockService(Node node, HeaderWriter headers, LeaseService leases, Authority authority, SizeLimit maxSize) {
+    public LockService(Node node, HeaderWriter headers, LeaseService leases, SizeLimit maxSize) {
         this.node = node;
         this.headers = headers;
-        this.contest = new Contest(node, leases, authority, maxSize);
+        this.queue = new Contest(node, leases, maxSize);
     }
 
-    /** {@code Lock.Lock}. */
-    void lock(UnaryCall call, ByteBuf message) {
-        LockRequest request = call.parse(LockRequest.parser(), message);
-        if (request == null) {
-            return;
-        }
-        ByteString name = request.getName();
-        contest.enter(
-                call,
-                name,
-                request.getLease(),
-                ByteString.EMPTY,
-                (place, revision) -> contest.awaitTurn(call, name, place, () -> locked(call, place)));
+    @Override
+    public void register(Services registry) {
+        registry.unary(LockGrpc.getLockMethod(), AccessPolicy.LOCK_WITH_LEASE, this::lock);
+        registry.unary(LockGrpc.getUnlockMethod(), AccessPolicy.LOCK, this::unlock);
     }
 
-    private void locked(UnaryCall call, Contest.Place place) {
-        KvView own = contest.first(RangeQuery.of(place.key().toByteArray()));
-        if (own == null) {
-            Contest.fail(call, "mutex: session is expired");
-            return;
-        }
-        LockResponse response = LockResponse.newBuilder()
-                .setHeader(headers.message(node.store().publishedRevision()))
-                .setKey(place.key())
-                .build();
-        call.reply(Messages.frame(call.raw(), response));
-    }
-
-    /** {@code Lock.Unlock}. */
-    void unlock(UnaryCall call, ByteBuf message) {
-        UnlockRequest request = call.parse(UnlockRequest.parser(), message);
-        if (request == null) {
-            return;
-        }
-        contest.delete(call, request.getKey(), result -> {
-            UnlockResponse response = UnlockResponse.newBuilder()
-                    .setHeader(headers.message(node.store().publishedRevision()))
-                    .build();
-            call.reply(Messages.frame(call.raw(), response));
+    private void lock(UnaryCall call, LockRequest request) {
+        queue.acquire(call, request.getName(), request.getLease(), ByteString.EMPTY, (entry, _) -> {
+            if (queue.first(RangeQuery.of(entry.key().toByteArray())) == null) {
+                Contest.fail(call, "mutex: session is expired");
+            } else {
+                call.respond(LockResponse.newBuilder()
+                        .setHeader(header())
+                        .setKey(entry.key())
+                        .build());
+            }
         });
+    }
+
+    private void unlock(UnaryCall call, UnlockRequest request) {
+        queue.delete(
+                call,
+                request.getKey(),
+                _ -> call.respond(
+                        UnlockResponse.newBuilder().setHeader(header()).build()));
+    }
+
+    private ResponseHeader header() {
+        return headers.message(node.store().publishedRevision());
     }
 }

@@ -8,114 +8,110 @@ import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.LongRead;
 import dev.nightjar.core.mvcc.RangeCursor.ReadTooLargeException;
 import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.server.rpc.ChunkedResponse.Envelope;
+import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.wire.RawCall;
+import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 
 /**
- * Sends what is read for an answer, in the way that fits its length. Read on reader threads, sent on the call's loop:
+ * Sends responses that are read on a reader thread: up to 1 MiB in one buffer, and beyond that as a {@link
+ * ChunkedResponse}.
  *
- * <pre>
- *   up to 1 MiB     in one buffer
- *   more            in pieces, see {@link PiecedReply}
- * </pre>
- *
- * A message is compressed as a whole, as its length goes out before it. So a client that asked for it gets answers up
- * to 16 MiB compressed, and longer ones as they are, which gRPC allows for each message.
+ * <p>A message can only be compressed as a whole, because its length comes first. A client that requests compression
+ * therefore gets responses up to 16 MiB compressed and larger ones uncompressed, which gRPC allows per message.
  */
 final class LongReplies {
-    /** Bytes up to which an answer is made in one piece; copied in well under a millisecond. */
-    static final long WHOLE_BYTES = 1 << 20;
 
-    /** Compressing more takes a reader thread for most of a second. */
-    static final long COMPRESSED_BYTES = 16 << 20;
+    /** Copying this much takes well under a millisecond. */
+    static final long MAX_UNCHUNKED_BYTES = 1 << 20;
 
-    /** How often an answer looks for memory to sort in: for ten seconds, in which others have left if anybody reads. */
-    static final int MEMORY_TRIES = 500;
+    /** Compressing this much occupies a reader thread for most of a second. */
+    static final long MAX_COMPRESSED_BYTES = 16 << 20;
+
+    /** The limit of gRPC. */
+    static final long MAX_MESSAGE_BYTES = Integer.MAX_VALUE;
+
+    static final Status NO_MEMORY = Status.RESOURCE_EXHAUSTED.withDescription(
+            "etcdserver: no memory for the answer, other answers wait for their clients");
+
+    /** Ten seconds of retries, in which other responses complete unless their clients have stalled. */
+    private static final int MAX_MEMORY_RETRIES = 500;
 
     private final Executor readers;
     private final ResponseBudget budget;
-    private final KvReplies replies;
+    private final KvReplies encoder;
 
-    /** @param budget for sorting */
-    LongReplies(Executor readers, ResponseBudget budget, KvReplies replies) {
+    LongReplies(Executor readers, ResponseBudget budget, KvReplies encoder) {
         this.readers = readers;
         this.budget = budget;
-        this.replies = replies;
+        this.encoder = encoder;
     }
 
-    /**
-     * On a reader thread: what the loop is to do then.
-     *
-     * @param read taken over
-     */
-    Runnable reply(UnaryCall call, KvReplies.Outline outline, LongRead read) {
-        boolean kept = false;
+    static Status tooLarge(long bytes) {
+        return Status.RESOURCE_EXHAUSTED.withDescription(
+                "grpc: trying to send message larger than max (" + bytes + " vs. " + MAX_MESSAGE_BYTES + ")");
+    }
+
+    /** Runs on a reader thread and returns the step that sends the response. Takes ownership of {@code body}. */
+    Runnable prepare(UnaryCall call, Envelope envelope, LongRead body) {
+        boolean transferred = false;
         try {
             RawCall raw = call.raw();
-            long bytes = outline.messageBytes();
-            if (bytes > KvReplies.MAX_MESSAGE_BYTES) {
-                return () -> call.finish(KvReplies.tooLarge(bytes));
+            long bytes = envelope.messageBytes();
+            if (bytes > MAX_MESSAGE_BYTES) {
+                return () -> call.finish(tooLarge(bytes));
             }
-            if (bytes <= WHOLE_BYTES) {
-                ByteBuf answer = outline.write(raw, read);
-                return () -> call.reply(answer);
+            if (bytes <= MAX_UNCHUNKED_BYTES) {
+                ByteBuf response = KvReplies.whole(raw, envelope, body);
+                return () -> call.respond(response);
             }
-            if (raw.compresses() && bytes <= COMPRESSED_BYTES && raw.hasMemoryFor(2 * bytes)) {
-                ByteBuf answer = raw.compress(outline.write(raw, read));
-                return () -> call.reply(answer);
+            if (raw.compresses() && bytes <= MAX_COMPRESSED_BYTES && raw.hasMemoryFor(2 * bytes)) {
+                ByteBuf response = raw.compress(KvReplies.whole(raw, envelope, body));
+                return () -> call.respond(response);
             }
-            kept = true;
-            return () -> call.send(new PiecedReply(call, readers, outline, read, PiecedReply.Pace.DEFAULT));
+            transferred = true;
+            return () -> call.respond(new ChunkedResponse(call, readers, envelope, body, MinReadRate.DEFAULT));
         } finally {
-            if (!kept) {
-                read.close();
+            if (!transferred) {
+                body.close();
             }
         }
     }
 
     /**
-     * Reads and sends what is missing of a result. What was written is written, so that this waits where a read would
-     * be refused.
-     *
-     * @param result taken over
+     * Reads and sends a deferred response, and takes ownership of it. The command has already been applied, so this
+     * waits for memory and reader threads where a plain read would be rejected.
      */
-    void answer(UnaryCall call, Result.Deferred result) {
-        answer(call, result, MEMORY_TRIES);
+    void respond(UnaryCall call, Result.Deferred result) {
+        respond(call, result, MAX_MEMORY_RETRIES);
     }
 
-    private void answer(UnaryCall call, Result.Deferred result, int tries) {
-        if (call.hasEnded()) {
+    private void respond(UnaryCall call, Result.Deferred result, int retries) {
+        if (call.isClosed()) {
             result.drop();
             call.release();
-            return;
-        }
-        try {
-            readers.execute(() -> {
-                Runnable then = measured(call, result, tries);
-                call.raw().loop().execute(then);
-            });
-        } catch (RejectedExecutionException e) {
-            Retry.later(call.raw(), () -> answer(call, result, tries));
+        } else if (!CallTasks.tryOffload(call.raw(), readers, () -> measure(call, result, retries))) {
+            CallTasks.retryLater(call.raw(), () -> respond(call, result, retries));
         }
     }
 
-    /** On a reader thread: what the loop is to do then. */
-    private Runnable measured(UnaryCall call, Result.Deferred result, int tries) {
+    /** Runs on a reader thread and returns the next step for the event loop. */
+    private Runnable measure(UnaryCall call, Result.Deferred result, int retries) {
         try {
-            LongRead read = result.answer().measure(budget);
-            Runnable answer = reply(call, replies.outline(result.revision(), read), read);
-            return () -> call.lastStep(answer);
+            LongRead body = result.response().measure(budget);
+            Runnable send = prepare(call, encoder.envelope(result.revision(), body), body);
+            return () -> call.runFinalStep(send);
         } catch (ReadTooLargeException e) {
-            if (tries > 0) {
-                return () -> Retry.later(call.raw(), () -> answer(call, result, tries - 1));
+            if (retries > 0) {
+                return () -> CallTasks.retryLater(call.raw(), () -> respond(call, result, retries - 1));
             }
             result.drop();
-            return () -> call.lastStep(() -> call.finish(KvReplies.NO_MEMORY));
+            return () -> call.runFinalStep(() -> call.finish(NO_MEMORY));
         } catch (RuntimeException | Error e) {
             result.drop();
-            return () -> call.lastStep(() -> call.broken(e));
+            return () -> call.runFinalStep(() -> call.failInternal(e));
         }
     }
 }

@@ -4,81 +4,60 @@
  */
 package dev.nightjar.server.rpc;
 
+import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.MessageLite;
+import dev.nightjar.core.mvcc.LongRead;
+import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 
-/** The few pieces of protobuf's wire form that hand-written answers need. Stateless. */
+/**
+ * Writes gRPC frames and protobuf fields for the hand-written response encoders, which allocate neither messages nor
+ * streams. All tags are one byte long. The {@code put} methods write to an array and return the next offset.
+ */
 public final class Proto {
-    /** Bytes before each gRPC message: one flag and the length. */
+
+    /** Size of the gRPC message prefix: a compression flag and the length. */
     public static final int PREFIX_BYTES = 5;
 
     public static final int MAX_VARINT_BYTES = 10;
 
     private Proto() {}
 
-    static int varintSize(long value) {
-        return (Long.SIZE - Long.numberOfLeadingZeros(value | 1) + 6) / 7;
+    /** Returns the message with its prefix, in a buffer of the call. */
+    public static ByteBuf frame(RawCall call, MessageLite message) {
+        return frame(call.buffer(PREFIX_BYTES + message.getSerializedSize()), message);
     }
 
-    public static void writeVarint(ByteBuf out, long value) {
-        long rest = value;
-        while ((rest & ~0x7fL) != 0) {
-            out.writeByte((int) ((rest & 0x7f) | 0x80));
-            rest >>>= 7;
+    /** Appends the message with its prefix to a buffer that has capacity for both. */
+    public static ByteBuf frame(ByteBuf out, MessageLite message) {
+        int size = message.getSerializedSize();
+        out.writeByte(0).writeInt(size);
+        try {
+            CodedOutputStream coded = CodedOutputStream.newInstance(out.nioBuffer(out.writerIndex(), size));
+            message.writeTo(coded);
+            coded.flush();
+        } catch (IOException e) {
+            out.release();
+            throw new UncheckedIOException(e);
         }
-        out.writeByte((int) rest);
+        return out.writerIndex(out.writerIndex() + size);
     }
 
-    /** Puts a varint into an array and returns the place behind it. */
-    public static int putVarint(byte[] out, int place, long value) {
-        int end = place;
-        long rest = value;
-        while ((rest & ~0x7fL) != 0) {
-            out[end++] = (byte) ((rest & 0x7f) | 0x80);
-            rest >>>= 7;
-        }
-        out[end++] = (byte) rest;
-        return end;
+    /** Reserves the prefix of a message in an empty buffer, and returns the buffer. */
+    public static ByteBuf beginFrame(ByteBuf out) {
+        return out.writeZero(PREFIX_BYTES);
     }
 
-    /** Puts a varint field, unless it has the default value, and returns the place behind it. */
-    public static int putVarintField(byte[] out, int place, int tag, long value) {
-        if (value == 0) {
-            return place;
-        }
-        out[place] = (byte) tag;
-        return putVarint(out, place + 1, value);
+    /** Fills in the length of the buffer's only message, and returns the buffer. */
+    public static ByteBuf endFrame(ByteBuf out) {
+        return out.setInt(out.readerIndex() + 1, out.readableBytes() - PREFIX_BYTES);
     }
 
-    /** Puts a length-delimited field and returns the place behind it. */
-    public static int putBytesField(byte[] out, int place, int tag, byte[] bytes) {
-        out[place] = (byte) tag;
-        int end = putVarint(out, place + 1, bytes.length);
-        System.arraycopy(bytes, 0, out, end, bytes.length);
-        return end + bytes.length;
-    }
-
-    /** Size of a length-delimited field whose tag takes one byte. */
-    public static int bytesFieldSize(int length) {
-        return 1 + varintSize(length) + length;
-    }
-
-    /** Writes a length-delimited field. */
-    public static void writeBytesField(ByteBuf out, int tag, byte[] bytes) {
-        out.writeByte(tag);
-        writeVarint(out, bytes.length);
-        out.writeBytes(bytes);
-    }
-
-    /** Writes a varint field, unless it has the default value. */
-    public static void writeVarintField(ByteBuf out, int tag, long value) {
-        if (value != 0) {
-            out.writeByte(tag);
-            writeVarint(out, value);
-        }
-    }
-
-    /** Puts the prefix of a message that is not compressed and ends before {@code end}. */
-    public static void putPrefix(byte[] out, int start, int end) {
+    /** Fills in the prefix of an uncompressed message that extends from {@code start} to {@code end}, exclusive. */
+    public static void setPrefix(byte[] out, int start, int end) {
         int length = end - start - PREFIX_BYTES;
         out[start] = 0;
         out[start + 1] = (byte) (length >>> 24);
@@ -87,15 +66,64 @@ public final class Proto {
         out[start + 4] = (byte) length;
     }
 
-    /** Starts a message: leaves room for its prefix and returns the place of it. */
-    public static int begin(ByteBuf out) {
+    /** Copies as much of a read as fits into the buffer without growing it. */
+    public static void copy(LongRead read, ByteBuf out) {
         int start = out.writerIndex();
-        out.writeZero(PREFIX_BYTES);
-        return start;
+        ByteBuffer target = out.nioBuffer(start, out.writableBytes());
+        int position = target.position();
+        read.copy(target);
+        out.writerIndex(start + target.position() - position);
     }
 
-    /** Ends the message begun at {@code start}: fills in its length. */
-    public static void end(ByteBuf out, int start) {
-        out.setInt(start + 1, out.writerIndex() - start - PREFIX_BYTES);
+    public static int bytesFieldSize(int length) {
+        return 1 + CodedOutputStream.computeUInt32SizeNoTag(length) + length;
+    }
+
+    public static void writeVarint(ByteBuf out, long value) {
+        long remaining = value;
+        while ((remaining & ~0x7fL) != 0) {
+            out.writeByte((int) ((remaining & 0x7f) | 0x80));
+            remaining >>>= 7;
+        }
+        out.writeByte((int) remaining);
+    }
+
+    /** Omits the field if it is 0. */
+    public static void writeVarintField(ByteBuf out, int tag, long value) {
+        if (value != 0) {
+            writeVarint(out.writeByte(tag), value);
+        }
+    }
+
+    public static void writeBytesField(ByteBuf out, int tag, byte[] bytes) {
+        writeVarint(out.writeByte(tag), bytes.length);
+        out.writeBytes(bytes);
+    }
+
+    public static int putVarint(byte[] out, int offset, long value) {
+        int end = offset;
+        long remaining = value;
+        while ((remaining & ~0x7fL) != 0) {
+            out[end++] = (byte) ((remaining & 0x7f) | 0x80);
+            remaining >>>= 7;
+        }
+        out[end++] = (byte) remaining;
+        return end;
+    }
+
+    /** Omits the field if it is 0. */
+    public static int putVarintField(byte[] out, int offset, int tag, long value) {
+        if (value == 0) {
+            return offset;
+        }
+        out[offset] = (byte) tag;
+        return putVarint(out, offset + 1, value);
+    }
+
+    public static int putBytesField(byte[] out, int offset, int tag, byte[] bytes) {
+        out[offset] = (byte) tag;
+        int end = putVarint(out, offset + 1, bytes.length);
+        System.arraycopy(bytes, 0, out, end, bytes.length);
+        return end + bytes.length;
     }
 }

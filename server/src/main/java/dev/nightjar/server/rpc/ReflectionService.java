@@ -22,18 +22,18 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
- * Lets tools such as grpcurl ask which services there are and what their messages look like. Serves gRPC's own service
- * for that, which looks for the services in a {@link Server}: here one that only knows their names.
+ * Server reflection, for tools such as grpcurl. It uses grpc-java's implementation, which looks up the services in a
+ * {@link Server}, and supplies a stub that has only their descriptors.
  */
 public final class ReflectionService {
-    /** Full names of the method, today's and the one that older tools call; their messages are the same. */
+    /** The current and the legacy method name; both use the same messages. */
     public static final List<String> METHODS = List.of(
             "grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
             "grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo");
 
     private ReflectionService() {}
 
-    /** Describes {@code services} and itself. */
+    /** Returns a reflection service that describes {@code services} and itself. */
     public static ServerServiceDefinition of(List<ServiceDescriptor> services) {
         ServerServiceDefinition reflection =
                 ProtoReflectionServiceV1.newInstance().bindService();
@@ -54,18 +54,14 @@ public final class ReflectionService {
     private static ServerServiceDefinition definition(ServiceDescriptor service) {
         ServerServiceDefinition.Builder definition = ServerServiceDefinition.builder(service);
         for (MethodDescriptor<?, ?> method : service.getMethods()) {
-            add(definition, method);
+            definition.addMethod(method, (_, _) -> {
+                throw new UnsupportedOperationException("descriptor only");
+            });
         }
         return definition.build();
     }
 
-    private static <Q, R> void add(ServerServiceDefinition.Builder definition, MethodDescriptor<Q, R> method) {
-        definition.addMethod(method, (_, _) -> {
-            throw new UnsupportedOperationException("here to be described, not to be called");
-        });
-    }
-
-    /** Has services, but does not run. */
+    /** A server that only lists services. */
     private static final class DescribedServer extends Server {
         private final List<ServerServiceDefinition> services;
 

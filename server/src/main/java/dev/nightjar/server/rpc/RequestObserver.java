@@ -7,44 +7,32 @@ package dev.nightjar.server.rpc;
 import dev.nightjar.core.ApiError;
 import org.jspecify.annotations.Nullable;
 
-/** Told how long requests took, and what came of them, for metrics. Called on the loops; must return at once. */
+/**
+ * Receives the latency and outcome of requests, for metrics. Called on event loops and reader threads; must not block.
+ */
 public interface RequestObserver {
 
     /**
-     * A write got its result, or its refusal.
+     * Called when a write has been applied or rejected.
      *
-     * @param type its label in metrics
-     * @param error null if it was carried out
+     * @param type the metric label
+     * @param error null on success
      */
     void written(String type, @Nullable ApiError error, long nanos);
 
-    /**
-     * A range was read.
-     *
-     * @param request the client's own bytes
-     */
+    /** Called after a range request, with the encoded request. */
     void ranged(boolean success, long nanos, byte[] request);
 
-    /**
-     * A transaction that only reads was carried out.
-     *
-     * @param request the client's own bytes
-     */
+    /** Called after a read-only transaction, with the encoded request. */
     void txnRead(boolean success, long nanos, byte[] request);
 
-    /** A lease was made that lasts so long. */
     void leaseGranted(long ttlSeconds);
 
-    /** A lease was renewed. */
     void leaseRenewed();
 
-    /**
-     * A client asked for a learner to become a voter.
-     *
-     * @param error null if it is one now
-     */
+    /** Called after an attempt to promote a learner; {@code error} is null on success. */
     void promoted(@Nullable ApiError error);
 
-    /** A watch stream was ended because of a request that is none, or too large. */
+    /** Called when a watch stream ends because a request is malformed or too large. */
     void watchRequestFailed();
 }

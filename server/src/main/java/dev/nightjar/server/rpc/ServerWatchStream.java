@@ -19,7 +19,9 @@ import dev.nightjar.core.watch.WatcherQuota;
 import dev.nightjar.core.watch.model.EventBatch;
 import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchOptions;
+import dev.nightjar.server.rpc.WatchEncoder.EventHead;
 import dev.nightjar.server.rpc.WatchEncoder.Flags;
+import dev.nightjar.server.rpc.WatchEncoder.ResponseBuffer;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -36,17 +38,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One Watch RPC: requests in, responses out. Owned by its loop, like the {@link WatchShard} behind it.
+ * Serves one Watch stream, like etcd's {@code serverWatchStream}. Confined to the call's event loop, as is its
+ * {@link WatchShard}.
  *
- * <p>All that the engine has for the stream in one turn of the loop is written into one buffer and given to the call as
- * one piece. While the call takes no more, the engine keeps the events back (see {@link #isWritable}) and further
- * requests are not read, so that their answers cannot pile up either.
+ * <p>etcd's two goroutines are two sets of callbacks here. The <em>receive path</em> ({@code recvLoop}) is the
+ * {@link RawCall.Listener}: it authorizes create, cancel and progress requests and passes them to the
+ * {@link WatchStream}. The <em>send path</em> ({@code sendLoop}) is the {@link WatchSink}: it encodes all responses of
+ * a dispatch round into one buffer and sends that to the call.
+ *
+ * <p>There is no response queue. While the call is not {@linkplain #isWritable writable}, the shard holds events back
+ * and reading is paused, so that control responses cannot accumulate either.
  */
 final class ServerWatchStream implements RawCall.Listener, WatchSink {
-    /** Bytes of a turn after which the buffer is passed on: while it is still in the processor's cache. */
+    /** The buffer is flushed at this size, while it is still in the CPU cache. */
     private static final int PASS_ON_BYTES = 32 * 1024;
 
-    /** About what a part of a long response takes, with an event that is as large as a value may be by default. */
+    /** Approximate size of one chunk of a large response, including a value of the default maximum size. */
     private static final int PART_BYTES = 2 << 20;
 
     private static final Logger LOG = LoggerFactory.getLogger(ServerWatchStream.class);
@@ -54,15 +61,16 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     private final RawCall call;
     private final WatchEncoder encoder;
     private final WatchStream stream;
-    private final Outside outside;
+    private final RequestObserver observer;
+    private final Authorization authorization;
     private final ResponseBuffer.Pool buffers;
     private @Nullable ResponseBuffer out;
     private @Nullable Unfinished unfinished;
 
-    /** The call's meter for the next long response; null if it needs none. */
+    /** The call's meter for the next chunked response; null if it needs none. */
     private @Nullable Consumer<ByteBuf> meter;
 
-    /** What the engine said to other watchers in the middle of a response in parts, such as that one was overtaken. */
+    /** Responses for other watchers, such as cancellations, that wait for the end of a chunked response. */
     private final ArrayDeque<Responses> heldBack = new ArrayDeque<>(0);
 
     private boolean retrying;
@@ -70,14 +78,8 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     private @Nullable EventHead head;
 
     /**
-     * Whom the stream has to do with besides the engine.
-     *
-     * @param authorization is checked for each new watcher
-     */
-    record Outside(RequestObserver observer, Authorization authorization) {}
-
-    /**
-     * A response that is sent in parts, each a message of its own or a piece of one. Nothing else is sent meanwhile.
+     * A response that is being sent in chunks, each a fragment or a part of one message. Nothing else is sent
+     * meanwhile.
      */
     private record Unfinished(long watchId, EventHead head, boolean fragment, int eventBytes, boolean begun) {
         Unfinished goesOn() {
@@ -85,23 +87,27 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         }
     }
 
-    /** Whole messages, each with its prefix. */
+    /** Complete framed messages. */
     private record Responses(ByteBuf bytes, int messages) {}
 
-    /** @param buffers of the call's loop */
+    /** @param buffers the pool of the call's event loop */
     ServerWatchStream(
             RawCall call,
             WatchEncoder encoder,
             ResponseBuffer.Pool buffers,
             WatchShard shard,
             WatcherQuota quota,
-            Outside outside) {
+            RequestObserver observer,
+            Authorization authorization) {
         this.call = call;
         this.buffers = buffers;
         this.encoder = encoder;
-        this.outside = outside;
+        this.observer = observer;
+        this.authorization = authorization;
         this.stream = shard.openStream(this, quota);
     }
+
+    // Receive path (etcd's recvLoop)
 
     @Override
     public void onMessage(ByteBuf message) {
@@ -109,15 +115,15 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         try {
             request = ProtoParser.parseRequest(WatchRequest.parser(), message.nioBuffer());
         } catch (InvalidProtocolBufferException e) {
-            outside.observer.watchRequestFailed();
-            end(Messages.malformed(e));
+            observer.watchRequestFailed();
+            end(Errors.malformed(e));
             return;
         }
         switch (request.getRequestUnionCase()) {
             case CREATE_REQUEST -> create(toCreate(request.getCreateRequest()));
             case CANCEL_REQUEST -> stream.cancel(request.getCancelRequest().getWatchId());
             case PROGRESS_REQUEST -> stream.requestProgress();
-            case REQUESTUNION_NOT_SET -> LOG.debug("ignored a watch request that asks for nothing");
+            case REQUESTUNION_NOT_SET -> LOG.debug("ignored an empty watch request");
         }
         flush();
         if (!isWritable()) {
@@ -126,25 +132,25 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     }
 
     private void create(WatchCreate create) {
-        ApiError refusal = outside.authorization.check(
-                may -> may.view().checkKeys(may.caller(), Access.READ, create.key(), create.rangeEnd()));
-        if (refusal == null) {
+        ApiError denied = authorization.check(permissions ->
+                permissions.view().checkKeys(permissions.caller(), Access.READ, create.key(), create.rangeEnd()));
+        if (denied == null) {
             stream.create(create);
-        } else if (!outside.authorization.retryAfterBarrier(false)) {
-            stream.refuse(Errors.text(refusal));
+        } else if (!authorization.retryAfterBarrier(false)) {
+            stream.refuse(Errors.text(denied));
         }
     }
 
     @Override
     public void onHalfClose() {
-        // The client has no more requests; its watchers stay until it cancels the call or goes away.
+        // As in etcd, the watchers stay until the client cancels the call or disconnects.
     }
 
     @Override
     public void onCancel(Status status) {
         boolean left = status.getCode() == Status.Code.CANCELLED || status.getCode() == Status.Code.DEADLINE_EXCEEDED;
         if (!left) {
-            outside.observer.watchRequestFailed();
+            observer.watchRequestFailed();
         }
         close();
     }
@@ -178,21 +184,17 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         boolean noPut = request.getFiltersList().contains(WatchCreateRequest.FilterType.NOPUT);
         boolean noDelete = request.getFiltersList().contains(WatchCreateRequest.FilterType.NODELETE);
         return new WatchCreate(
-                bytes(request.getKey()),
-                bytes(request.getRangeEnd()),
+                request.getKey().toByteArray(),
+                request.getRangeEnd().toByteArray(),
                 request.getStartRevision(),
                 request.getWatchId(),
                 new WatchOptions(
                         request.getProgressNotify(), noPut, noDelete, request.getPrevKv(), request.getFragment()));
     }
 
-    private static byte[] bytes(ByteString string) {
-        return string.toByteArray();
-    }
+    // Send path (etcd's sendLoop)
 
-    // What the engine says, in order.
-
-    /** Asked for each watcher, so the call is not: what it says does not change before it is given the buffer. */
+    /** Called for every watcher, so it skips the call, whose writability cannot change until the next flush. */
     @Override
     public boolean isWritable() {
         ResponseBuffer current = out;
@@ -234,8 +236,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         ResponseBuffer buffer = buffer();
         encoder.events(buffer, watchId, head(headerRevision), batch, fragment);
         if (buffer.length() >= PASS_ON_BYTES) {
-            flush(); // at once, so that the connection's other streams know of it: there may be no room for another
-            // large one
+            flush(); // so that the connection's other streams see the reduced capacity at once
         }
     }
 
@@ -256,7 +257,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         return fields == null ? null : batch -> fields.accept(Unpooled.wrappedBuffer(encoder.part(batch)));
     }
 
-    /** No more requests are read until the end, as their answers would have to wait for it. */
+    /** Pauses reading until the last chunk, because responses to further requests would have to wait. */
     @Override
     public void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes) {
         flush();
@@ -274,7 +275,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         }
         if (!retrying) {
             retrying = true;
-            Retry.later(call, () -> {
+            CallTasks.retryLater(call, () -> {
                 retrying = false;
                 stream.writable();
                 flush();
@@ -333,11 +334,11 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         if (cause instanceof StalledClientException) {
             LOG.atWarn()
                     .addKeyValue("client", client())
-                    .log("a client stopped reading in the middle of a long response");
-            end(Status.UNAVAILABLE.withDescription(cause.getMessage())); // so that it comes again
+                    .log("closing watch stream; the client stalled in the middle of a chunked response");
+            end(Status.UNAVAILABLE.withDescription(cause.getMessage())); // so that the client reconnects
             return;
         }
-        LOG.atError().setCause(cause).log("a watch stream cannot be served any more");
+        LOG.atError().setCause(cause).log("watch stream failed");
         end(Errors.status(cause, Status.INTERNAL.withDescription("watch stream failed: " + cause.getMessage())));
     }
 
@@ -368,7 +369,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         }
     }
 
-    /** Takes what was written in this turn. */
+    /** Moves the buffered responses into a network buffer. */
     private Responses written(ResponseBuffer filled) {
         out = null;
         try {

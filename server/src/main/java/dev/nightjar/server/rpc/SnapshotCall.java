@@ -4,228 +4,206 @@
  */
 package dev.nightjar.server.rpc;
 
-import com.google.protobuf.ByteString;
-import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.api.etcdserverpb.SnapshotRequest;
 import dev.nightjar.api.etcdserverpb.SnapshotResponse;
+import dev.nightjar.common.Throttle;
 import dev.nightjar.core.ApiError;
-import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.backup.SnapshotFile;
 import dev.nightjar.core.backup.StoreBackup;
-import dev.nightjar.core.bbolt.DatabaseImage;
+import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.wire.RawCall;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One {@code Maintenance.Snapshot}: all that the member holds, as a database file of etcd, and its checksum. Owned by
- * its loop; the file is made on reader threads, a step at a time, and the next one only when the client takes it:
+ * Serves {@code Maintenance.Snapshot}: the member's state as an etcd database file, followed by its checksum.
  *
- * <pre>
- *   take       pins a revision
- *   measure    some milliseconds of work at a time, until the length is known
- *   read       eight messages at a time
- * </pre>
- *
- * So there is nothing of it on the disk, and in memory what is on its way. A client that stops reading while a
- * compaction or its room on the disk waits is ended, as with a long answer: see {@link PiecedReply.Pace}. So is one that
- * others wait for.
+ * <p>The file is generated on reader threads in short steps and never stored: the first step pins a revision, the next
+ * ones compute the file's size, and each further one reads a batch of messages once the call is writable. A client
+ * below the {@link MinReadRate} is disconnected if it blocks a compaction, disk space or other snapshots.
  */
-final class SnapshotCall implements RawCall.Listener {
+final class SnapshotCall extends ServerStreamCall<SnapshotRequest> {
+
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotCall.class);
 
-    /** As etcd has it. */
+    /** As in etcd. */
     private static final int BLOB_BYTES = 32 << 10;
 
-    private static final int BLOBS_AT_ONCE = 8;
+    private static final int BLOBS_PER_STEP = 8;
 
-    /** Between two steps: a gigabyte takes some seconds then, and half of the time is left to those who write. */
-    private static final long REST_MICROS = 1000;
+    /** Bounds how long one step occupies a reader thread. */
+    private static final long MEASURE_SLICE_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-    /** Others wait for the thread. */
-    private static final long MEASURE_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+    /** Leaves half of the time to writes. */
+    private static final int THROTTLE_DELAY_FACTOR = 1;
 
-    static final Status OTHERS_WAIT = Status.RESOURCE_EXHAUSTED.withDescription(
+    static final Status BLOCKS_OTHERS = Status.RESOURCE_EXHAUSTED.withDescription(
             "etcdserver: the snapshot was read too slowly, other clients wait for the end of it");
 
-    private static final Status NO_MESSAGE =
-            Status.INTERNAL.withDescription("a snapshot takes one request message, but none came");
+    /** One of the limited number of concurrent snapshots. */
+    interface Permit {
+        /** Returns whether no further snapshot can start until one ends. */
+        boolean isContended();
 
-    /** Whose turn it is. */
-    private enum State {
-        IDLE,
-        WORKING,
-        ENDED
+        /** Called once, on the event loop, with the duration of the call. */
+        void release(boolean complete, long nanos);
     }
 
-    private final RawCall call;
-    private final Authorization authorization;
     private final Executor readers;
     private final Supplier<StoreBackup> source;
-    private final PiecedReply.Pace pace;
-    private final BooleanSupplier othersWait;
-    private final Ending ending;
-    private final long begunNanos = System.nanoTime();
+    private final MinReadRate minReadRate;
+    private final Permit permit;
+    private final Throttle throttle;
+    private final LongSupplier revision;
+    private final long startNanos = System.nanoTime();
     private final MessageDigest digest = SnapshotFile.digest();
-    private State state = State.IDLE;
-    private boolean requested;
-    private boolean measured;
-    private long takenBefore;
-    private long sentBytes;
-
-    /** Belongs to the reader thread while one works. */
-    private @Nullable StoreBackup backup;
-
-    /** Bytes of the file that have not been read. */
-    private long remaining;
-
-    /** Hears once, on the loop, of a call's end. */
-    interface Ending {
-        void ended(boolean complete, long nanos);
-    }
 
     /**
-     * @param source takes a backup; on a reader thread
-     * @param othersWait whether there can be no further call before one ends
+     * Whether a step is running or scheduled. It owns {@link #backup}, and closes it if the call is closed meanwhile.
+     */
+    private boolean busy;
+
+    private @Nullable StoreBackup backup;
+    private boolean measured;
+    private long remainingBytes;
+    private long sentBytes;
+    private long lastConsumedBytes;
+
+    /**
+     * @param source opens the backup, on a reader thread
+     * @param revision the store's current revision, by which the throttle detects writes
      */
     SnapshotCall(
             RawCall call,
             Authorization authorization,
             Executor readers,
             Supplier<StoreBackup> source,
-            PiecedReply.Pace pace,
-            BooleanSupplier othersWait,
-            Ending ending) {
-        this.call = call;
-        this.authorization = authorization;
+            MinReadRate minReadRate,
+            Permit permit,
+            Duration maxThrottleDelay,
+            LongSupplier revision) {
+        super(call, authorization, SnapshotRequest.parser(), "a snapshot");
         this.readers = readers;
         this.source = source;
-        this.pace = pace;
-        this.othersWait = othersWait;
-        this.ending = ending;
-        watchPace();
+        this.minReadRate = minReadRate;
+        this.permit = permit;
+        this.throttle = new Throttle(THROTTLE_DELAY_FACTOR, maxThrottleDelay);
+        this.revision = revision;
+        scheduleRateCheck();
     }
 
     @Override
-    public void onMessage(ByteBuf message) {
-        if (requested) {
-            finish(Status.INTERNAL.withDescription("a snapshot takes one request message, but more came"));
-            return;
-        }
-        requested = true;
-        try {
-            var _ = ProtoParser.parseRequest(SnapshotRequest.parser(), message.nioBuffer());
-        } catch (InvalidProtocolBufferException e) {
-            finish(Messages.malformed(e));
-            return;
-        }
-        work(this::take);
+    protected void onRequest(SnapshotRequest request) {
+        offload(this::open);
     }
 
-    /** Has a reader thread do a step, and the loop what comes of it. */
-    private void work(Supplier<Runnable> step) {
+    @Override
+    public void onWritable() {
+        advance();
+    }
+
+    @Override
+    protected void onClose(boolean ok) {
+        if (!busy) {
+            closeBackup();
+        }
+        permit.release(ok, System.nanoTime() - startNanos);
+    }
+
+    /** Runs a step on a reader thread, and the continuation that it returns on the event loop. */
+    private void offload(Supplier<Runnable> step) {
         try {
             readers.execute(() -> {
-                Runnable then = done(step);
+                Runnable next = runStep(step);
                 try {
-                    call.loop().execute(() -> goOn(then));
-                } catch (RejectedExecutionException e) { // the server has ended
-                    release();
+                    call.loop().execute(() -> resume(next));
+                } catch (RejectedExecutionException e) { // the server has stopped
+                    closeBackup();
                 }
             });
-            state = State.WORKING;
+            busy = true;
         } catch (RejectedExecutionException e) {
             if (backup == null) {
-                finish(Errors.status(ApiError.TOO_MANY_REQUESTS));
+                fail(ApiError.TOO_MANY_REQUESTS);
             } else {
-                retry(() -> work(step));
+                retryLater(() -> offload(step));
             }
         }
     }
 
-    private void retry(Runnable task) {
-        state = State.WORKING;
-        Retry.later(call, () -> goOn(task));
-    }
-
-    private Runnable done(Supplier<Runnable> step) {
+    private Runnable runStep(Supplier<Runnable> step) {
         try {
             return step.get();
         } catch (RuntimeException | Error e) {
             return () -> {
-                LOG.atError().setCause(e).log("a snapshot failed");
-                finish(Errors.status(e, UnaryCall.BROKEN));
+                LOG.atError().setCause(e).log("snapshot failed");
+                finish(Errors.status(e, Errors.INTERNAL_ERROR));
             };
         }
     }
 
-    private void goOn(Runnable then) {
-        if (state == State.ENDED) {
-            release();
+    private void retryLater(Runnable task) {
+        busy = true;
+        CallTasks.retryLater(call, () -> resume(task));
+    }
+
+    private void resume(Runnable next) {
+        if (isClosed()) {
+            closeBackup();
         } else {
-            state = State.IDLE;
-            then.run();
+            busy = false;
+            next.run();
         }
     }
 
-    private void release() {
-        StoreBackup taken = backup;
-        if (taken != null) {
+    private void closeBackup() {
+        StoreBackup open = backup;
+        if (open != null) {
             backup = null;
-            taken.close();
+            open.close();
         }
     }
 
-    // ---- steps, on a reader thread
+    // Steps on a reader thread
 
-    private Runnable take() {
+    private Runnable open() {
         backup = source.get();
         return () -> {
             // The call may have waited for a reader thread. From here on the content is fixed.
-            ApiError denied = authorization.check(Authorization.Check.NONE);
-            if (denied == null) {
-                work(this::measure);
-            } else {
-                finish(Errors.status(denied));
+            if (authorize(Authorization.Check.NONE)) {
+                offload(this::measure);
             }
         };
     }
 
-    private StoreBackup taken() {
-        StoreBackup taken = backup;
-        if (taken == null) {
-            throw new IllegalStateException("the snapshot is closed");
-        }
-        return taken;
-    }
-
     private Runnable measure() {
-        DatabaseImage image = taken().image();
-        long end = System.nanoTime() + MEASURE_NANOS;
-        while (image.measure()) {
-            if (System.nanoTime() > end) {
-                return () -> work(this::measure);
+        StoreBackup open = Objects.requireNonNull(backup);
+        long deadlineNanos = System.nanoTime() + MEASURE_SLICE_NANOS;
+        while (open.image().measure()) {
+            if (System.nanoTime() > deadlineNanos) {
+                return () -> offload(this::measure);
             }
         }
-        remaining = image.sizeBytes();
-        String version = taken().version();
+        remainingBytes = open.image().sizeBytes();
+        String version = open.version();
         return () -> {
             LOG.atInfo()
-                    .addKeyValue("total-bytes", remaining)
+                    .addKeyValue("total-bytes", remainingBytes)
                     .addKeyValue("storage-version", version)
                     .log("sending database snapshot to client");
             measured = true;
@@ -234,125 +212,85 @@ final class SnapshotCall implements RawCall.Listener {
     }
 
     private Runnable read() {
-        DatabaseImage image = taken().image();
-        List<ByteBuf> messages = new ArrayList<>(BLOBS_AT_ONCE);
-        for (int i = 0; i < BLOBS_AT_ONCE && remaining > 0; i++) {
-            byte[] blob = new byte[(int) Math.min(BLOB_BYTES, remaining)];
-            image.read(ByteBuffer.wrap(blob));
-            remaining -= blob.length;
+        long sliceStartNanos = System.nanoTime();
+        StoreBackup open = Objects.requireNonNull(backup);
+        List<ByteBuf> messages = new ArrayList<>(BLOBS_PER_STEP);
+        for (int i = 0; i < BLOBS_PER_STEP && remainingBytes > 0; i++) {
+            byte[] blob = new byte[(int) Math.min(BLOB_BYTES, remainingBytes)];
+            open.image().read(ByteBuffer.wrap(blob));
+            remainingBytes -= blob.length;
             digest.update(blob);
-            messages.add(message(UnsafeByteOperations.unsafeWrap(blob)));
+            messages.add(encode(blob, open.version()));
         }
-        boolean last = remaining == 0;
-        if (last) {
-            messages.add(message(ByteString.copyFrom(digest.digest())));
+        if (remainingBytes == 0) {
+            messages.add(encode(digest.digest(), open.version()));
         }
-        return () -> send(messages, last);
+        long sliceNanos = System.nanoTime() - sliceStartNanos;
+        return () -> send(messages, sliceNanos);
     }
 
-    private ByteBuf message(ByteString blob) {
-        return Messages.frame(
-                call,
-                SnapshotResponse.newBuilder()
-                        .setRemainingBytes(remaining)
-                        .setBlob(blob)
-                        .setVersion(taken().version())
-                        .build());
+    private ByteBuf encode(byte[] blob, String version) {
+        SnapshotResponse response = SnapshotResponse.newBuilder()
+                .setRemainingBytes(remainingBytes)
+                .setBlob(UnsafeByteOperations.unsafeWrap(blob))
+                .setVersion(version)
+                .build();
+        return Proto.frame(call, response);
     }
 
-    // ---- on the loop
+    // Steps on the event loop
 
-    private void send(List<ByteBuf> messages, boolean last) {
+    private void send(List<ByteBuf> messages, long sliceNanos) {
         for (ByteBuf message : messages) {
             sentBytes += message.readableBytes();
             call.send(message);
         }
-        if (last) {
+        if (remainingBytes == 0) {
             LOG.info("sending database sha256 checksum to client");
             finish(Status.OK);
             LOG.info("successfully sent database snapshot to client");
-        } else {
-            rest();
+            return;
         }
+        long nowNanos = System.nanoTime();
+        throttle.record(sliceNanos, revision.getAsLong(), nowNanos);
+        busy = true;
+        var _ = call.loop()
+                .schedule(() -> resume(this::advance), throttle.remainingNanos(nowNanos), TimeUnit.NANOSECONDS);
     }
 
-    /** Leaves some time to those who write. */
-    @SuppressWarnings("FutureReturnValueIgnored") // timers of a loop end with it
-    private void rest() {
-        state = State.WORKING;
-        call.loop().schedule(() -> goOn(this::advance), REST_MICROS, TimeUnit.MICROSECONDS);
-    }
-
-    /** Makes the next messages if the client takes them. */
+    /** Starts reading the next messages if the call is writable. */
     private void advance() {
-        if (state != State.IDLE || !measured || !call.isWritable()) {
+        if (busy || isClosed() || !measured || !call.isWritable()) {
             return;
         }
-        if (call.hasMemoryFor((long) BLOB_BYTES * BLOBS_AT_ONCE)) {
-            work(this::read);
+        if (call.hasMemoryFor((long) BLOB_BYTES * BLOBS_PER_STEP)) {
+            offload(this::read);
         } else {
-            retry(this::advance);
+            retryLater(this::advance);
         }
     }
 
-    @SuppressWarnings("FutureReturnValueIgnored") // timers of a loop end with it
-    private void watchPace() {
-        call.loop().schedule(this::checkPace, pace.periodNanos(), TimeUnit.NANOSECONDS);
+    private void scheduleRateCheck() {
+        var _ = call.loop().schedule(this::checkReadRate, minReadRate.periodNanos(), TimeUnit.NANOSECONDS);
     }
 
-    private void checkPace() {
-        if (state == State.ENDED) {
+    private void checkReadRate() {
+        if (isClosed()) {
             return;
         }
-        long taken = sentBytes - call.queuedBytes();
-        // While a thread works nobody waits for the client.
-        if (state == State.IDLE && taken - takenBefore < pace.bytes()) {
-            StoreBackup held = backup;
-            if (held != null && held.holdsSpace()) {
-                finish(PiecedReply.TOO_SLOW);
+        long consumedBytes = sentBytes - call.queuedBytes();
+        // While a step is pending, the server is the bottleneck and not the client.
+        if (!busy && consumedBytes - lastConsumedBytes < minReadRate.bytes()) {
+            if (backup != null && backup.holdsSpace()) {
+                finish(ChunkedResponse.TOO_SLOW);
                 return;
             }
-            if (othersWait.getAsBoolean()) {
-                finish(OTHERS_WAIT);
+            if (permit.isContended()) {
+                finish(BLOCKS_OTHERS);
                 return;
             }
         }
-        takenBefore = taken;
-        watchPace();
-    }
-
-    private void finish(Status status) {
-        if (end(status.isOk())) {
-            call.finish(status, new Metadata());
-        }
-    }
-
-    private boolean end(boolean complete) {
-        State before = state;
-        state = State.ENDED;
-        if (before == State.IDLE) {
-            release();
-        }
-        if (before != State.ENDED) {
-            ending.ended(complete, System.nanoTime() - begunNanos);
-        }
-        return before != State.ENDED;
-    }
-
-    @Override
-    public void onHalfClose() {
-        if (!requested) {
-            finish(NO_MESSAGE);
-        }
-    }
-
-    @Override
-    public void onCancel(Status status) {
-        var _ = end(false);
-    }
-
-    @Override
-    public void onWritable() {
-        advance();
+        lastConsumedBytes = consumedBytes;
+        scheduleRateCheck();
     }
 }

@@ -12,23 +12,22 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What {@code --strict-reconfig-check} refuses: changes of members after which those who run might be no majority. Each
- * method returns what speaks against a change, or null. An immutable value.
+ * Implements {@code --strict-reconfig-check}, which rejects membership changes after which the running members might
+ * not form a quorum. Each check returns null if the change is allowed.
  *
- * @param members all that there are
- * @param self who looks
- * @param connectedSinceNanos since when it has been connected to another one without a break, 0 if it is not
- * @param nowNanos on the same clock
+ * @param self the member that performs the check
+ * @param connectedSinceNanos the start of the current connection to a member, or 0 if there is none
+ * @param nowNanos the current time on the same clock
  */
 record StrictReconfiguration(
         List<Member> members, MemberId self, ToLongFunction<MemberId> connectedSinceNanos, long nowNanos) {
 
-    /** A younger connection says little: a member that comes and goes is none to count on. */
+    /** A member counts as connected only after this long, so that a flapping one does not. As in etcd. */
     static final long STEADY_NANOS = 5_000_000_000L;
 
     /**
-     * A change waits for connections that will be steady within this time. Scripts count the five seconds from when the
-     * members are ready, but two followers may connect later: they redial twice a second, and a JVM's first TLS
+     * A change waits for connections that will become stable within this time. Scripts count the five seconds from when
+     * the members are ready, but two followers may connect later: they redial twice a second, and a JVM's first TLS
      * handshake is slow.
      */
     static final long CONNECT_GRACE_NANOS = 2_000_000_000L;
@@ -38,7 +37,7 @@ record StrictReconfiguration(
         List<Member> voters = voters();
         boolean alone = voters.size() == 1;
         int majority = majority(voters.size() + 1);
-        boolean grows = alone && started(voters) == 1; // from one to two: there is no other way to begin
+        boolean grows = alone && started(voters) == 1; // the only way to grow from one member to two
         if (!learner && !grows && started(voters) < majority) {
             return ApiError.MEMBERS_NOT_STARTED;
         }
@@ -57,12 +56,12 @@ record StrictReconfiguration(
             return ApiError.MEMBERS_NOT_STARTED;
         }
         if (!target.equals(self) && connectedSinceNanos.applyAsLong(target) == 0) {
-            return null; // the majority does not rest on it
+            return null; // the quorum does not depend on a disconnected member
         }
         return connected(voters) - 1 >= majority(voters.size() - 1) ? null : ApiError.UNHEALTHY_CLUSTER;
     }
 
-    /** For a learner, which has started. */
+    /** The learner is known to have started. */
     @Nullable
     ApiError promote() {
         List<Member> voters = voters();

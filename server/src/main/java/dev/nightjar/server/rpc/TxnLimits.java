@@ -21,12 +21,12 @@ import java.util.List;
  * operations, which lets the total grow exponentially with the depth. Flat transactions always pass. Thread-safe.
  *
  * <p>Most operations cost one index lookup plus their own bytes, so it is enough to limit their number. The cost of a
- * <em>bulk</em> operation depends on the store: a compare, read or delete of a key range scans the index, and a put with
- * {@code ignore_value} copies the stored value. A nested transaction may run as many of these as a flat one, and more
- * only if they cover little data.
+ * <em>bulk</em> operation depends on the store: a compare, read or delete of a key range scans the index, and a put
+ * with {@code ignore_value} copies the stored value. A nested transaction may run as many of these as a flat one, and
+ * more only if they cover little data.
  */
 final class TxnLimits {
-    /** Limit on compares and operations, unless {@code --max-txn-ops} is large. */
+    /** The limit on compares and operations, unless {@code --max-txn-ops} is large. */
     static final int DEFAULT_MAX_TOTAL_OPS = 16_384;
 
     /** Limit on bulk operations however little they cover, since the store can grow before they are applied. */
@@ -53,12 +53,12 @@ final class TxnLimits {
         this.estimate = estimate;
     }
 
-    /** Limit on each list of compares or operations. */
+    /** Returns the limit on each list of compares or operations. */
     int maxOps() {
         return maxOps;
     }
 
-    /** Limit on compares and operations in all branches and at all levels. Enforced while parsing. */
+    /** Returns the limit on compares and operations in all branches and at all levels. It is enforced while parsing. */
     int maxTotalOps() {
         return Math.clamp((long) TOTAL_OPS_FACTOR * maxOps, DEFAULT_MAX_TOTAL_OPS, Integer.MAX_VALUE);
     }
@@ -69,7 +69,7 @@ final class TxnLimits {
         return request.getSerializedSize() + ELEMENT_BYTES * elements;
     }
 
-    /** Returns whether the bulk operations of a transaction are too much work. */
+    /** Returns whether the bulk operations of a transaction exceed the limits. */
     boolean isExceededBy(TxnRequest request) {
         BulkOps bulk = new BulkOps();
         Count worstPath = bulk.collect(request);
@@ -82,7 +82,7 @@ final class TxnLimits {
                 || bulk.copies.stream().mapToLong(estimate::heldBytes).sum() > MAX_COPIED_BYTES;
     }
 
-    /** @param writes of the same transaction, which each scan may have to look at */
+    /** @param writes the number of writes in the same transaction, which each scan may have to visit */
     private boolean scansTooMuch(List<RangeQuery> scans, long writes) {
         long remaining = MAX_SCANNED_ENTRIES - scans.size() * writes;
         for (RangeQuery scan : scans) {

@@ -6,163 +6,150 @@ package dev.nightjar.server.rpc;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
+import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.PendingWrite;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
+import io.netty.channel.EventLoop;
 import java.nio.ByteBuffer;
-import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A call with one request and one answer. Owned by its loop. */
+/** A call with one request and one response. Confined to the call's event loop unless noted otherwise. */
 public final class UnaryCall implements RawCall.Listener {
 
-    /** What a service does with the request; the buffer is borrowed. */
+    /** Handles the request of a call. The buffer is valid only until the handler returns. */
     @FunctionalInterface
     public interface Handler {
         void handle(UnaryCall call, ByteBuf request);
     }
 
+    /** A call that records its steps as trace spans. */
+    public interface TracedCall extends RawCall {
+        /** Records a step, with times from {@link System#nanoTime}. Called on the event loop or a reader thread. */
+        void step(String name, long startNanos, long endNanos);
+    }
+
     private static final Logger LOG = LoggerFactory.getLogger(UnaryCall.class);
-
-    /** For mistakes of ours, which the log tells of. */
-    public static final Status BROKEN = Status.INTERNAL.withDescription("the server failed on this call");
-
-    private static final Status EXTRA_MESSAGE =
-            Status.INTERNAL.withDescription("a unary call takes one request message, but more came");
-    private static final Status NO_MESSAGE =
-            Status.INTERNAL.withDescription("a unary call takes one request message, but none came");
-
-    private static final byte[] NOTHING = {};
+    private static final String DESCRIPTION = "a unary call";
+    private static final byte[] EMPTY = {};
 
     private final RawCall call;
     private final Authorization authorization;
+    private final CallLog log;
     private final Handler handler;
-    private @Nullable CallLog log;
-    private long startNanos;
-    private byte @Nullable [] request;
-    private boolean requested;
-    private boolean ended;
-    private @Nullable Runnable whenUnanswered;
-    private @Nullable PiecedReply pieces;
-    private @Nullable Runnable held;
-    private Authorization.@Nullable Check lastCheck;
+    private final long startNanos = System.nanoTime();
+    private boolean requestReceived;
+    private boolean closed;
+    private byte @Nullable [] requestBytes;
+    private Authorization.@Nullable Check responseCheck;
+    private @Nullable ChunkedResponse chunkedResponse;
+    private @Nullable Runnable abortHandler;
+    private @Nullable Runnable releaseActions;
 
-    UnaryCall(RawCall call, Authorization authorization, Handler handler) {
+    UnaryCall(RawCall call, Authorization authorization, CallLog log, Handler handler) {
         this.call = call;
         this.authorization = authorization;
+        this.log = log;
         this.handler = handler;
-    }
-
-    /** Has the log told of the call when it is over. */
-    UnaryCall toldTo(CallLog told) {
-        log = told;
-        startNanos = System.nanoTime();
-        return this;
     }
 
     public RawCall raw() {
         return call;
     }
 
-    /** Keeps a request that has been parsed and encoded again, so that it can be logged; returns the argument. */
-    public byte[] take(byte[] bytes) {
-        request = bytes;
-        return bytes;
+    /** Returns the call's event loop. Thread-safe. */
+    public EventLoop loop() {
+        return call.loop();
     }
 
-    /** What {@link #take} took; empty if that was nothing. */
-    public byte[] request() {
-        byte[] taken = request;
-        return taken == null ? NOTHING : taken;
-    }
-
-    /** Whether somebody wants to see its steps. */
-    public boolean isTraced() {
-        return call instanceof TracedCall;
-    }
-
-    /** A step of the call is done; see {@link TracedCall#step}. */
-    public void stepDone(String name, long fromNanos, long untilNanos) {
-        if (call instanceof TracedCall traced) {
-            traced.step(name, fromNanos, untilNanos);
-        }
-    }
-
-    /**
-     * Before the call is over.
-     *
-     * @param answer if it is short, framed
-     * @param sent if it was long
-     */
-    private void tell(@Nullable ByteBuf answer, @Nullable PiecedReply sent) {
-        CallLog told = log;
-        if (told == null || ended) {
+    @Override
+    public void onMessage(ByteBuf message) {
+        if (requestReceived) {
+            finish(Errors.tooManyMessages(DESCRIPTION));
             return;
         }
-        long nanos = System.nanoTime() - startNanos;
-        if (!told.tells(nanos)) {
-            return;
-        }
-        if (answer != null) {
-            int bytes = answer.readableBytes() - Proto.PREFIX_BYTES;
-            ByteBuffer message = answer.nioBuffer(answer.readerIndex() + Proto.PREFIX_BYTES, bytes);
-            told.ended(call, nanos, request, message, bytes);
-        } else if (sent != null) {
-            told.ended(call, nanos, request, sent.totals(), sent.messageBytes());
-        } else {
-            told.ended(call, nanos, request, null, 0);
+        requestReceived = true;
+        handler.handle(this, message);
+    }
+
+    @Override
+    public void onHalfClose() {
+        if (!requestReceived) {
+            finish(Errors.missingMessage(DESCRIPTION));
         }
     }
 
-    /** The request; null if it is none, which the client has been told then. */
+    @Override
+    public void onCancel(Status status) {
+        // A write that was already proposed continues; the transport drops its response.
+        logCall(null, null);
+        close();
+        runAbortHandler();
+    }
+
+    @Override
+    public void onWritable() {
+        if (chunkedResponse != null) {
+            chunkedResponse.advance();
+        }
+    }
+
+    /** Returns the parsed request, or fails the call and returns null. */
     public <M extends Message> @Nullable M parse(Parser<M> parser, ByteBuf message) {
         try {
             return ProtoParser.parseRequest(parser, message.nioBuffer());
         } catch (InvalidProtocolBufferException e) {
-            finish(Messages.malformed(e));
+            finish(Errors.malformed(e));
             return null;
         }
     }
 
-    /** Who calls, as of the last authorization. */
+    // Authorization
+
+    /** Returns the caller as of the last authorization. */
     public Caller caller() {
         return authorization.caller();
     }
 
     /**
-     * Authorizes a write before the handler has acted on it. If this returns false the handler has to return: either
-     * the call has failed, or the request will be handled again after a read barrier.
+     * Authorizes a write before the handler has acted on it. If this returns false the handler must return: either the
+     * call has failed, or the request will be handled again after a read barrier.
      */
-    public boolean admitWrite(Authorization.Check check) {
-        return admit(check, true);
+    public boolean authorizeWrite(Authorization.Check check) {
+        return authorize(check, true);
     }
 
-    /** Like {@link #admitWrite}, for a request that can be refused without a quorum. */
-    public boolean admitRead(Authorization.Check check) {
-        return admit(check, false);
+    /** Like {@link #authorizeWrite}, for a request that can be rejected without a quorum. */
+    public boolean authorizeRead(Authorization.Check check) {
+        return authorize(check, false);
     }
 
-    private boolean admit(Authorization.Check check, boolean needsQuorum) {
+    private boolean authorize(Authorization.Check check, boolean needsQuorum) {
         ApiError error = authorization.check(check);
         if (error != null && authorization.retryAfterBarrier(needsQuorum)) {
-            requested = false;
+            requestReceived = false;
         } else if (error != null) {
             finish(authorization.status(error));
         }
         return error == null;
     }
 
-    /** Authorizes the call again after it has waited. Fails the call and returns false if it may not go on. */
-    boolean reauthorize(Authorization.Check check) {
+    /** Authorizes the call again after it has waited. Fails the call and returns false if it is denied. */
+    public boolean reauthorize(Authorization.Check check) {
         ApiError error = authorization.check(check);
         if (error != null) {
             finish(authorization.status(error));
@@ -170,185 +157,133 @@ public final class UnaryCall implements RawCall.Listener {
         return error == null;
     }
 
-    /** The same for the method's policy alone. */
-    boolean reauthorize() {
+    /** Like {@link #reauthorize(Authorization.Check)}, with only the method's access policy. */
+    public boolean reauthorize() {
         return reauthorize(Authorization.Check.NONE);
     }
 
-    /** Authorizes a read again when its response is ready, as it may have waited in a queue. */
+    /** Sets a check to repeat just before the response is sent, for reads that may wait in a queue. */
     public void reauthorizeBeforeResponse(Authorization.Check check) {
-        lastCheck = check;
+        responseCheck = check;
     }
 
-    /** Whether the answer may go; if not, the error is sent. */
-    private boolean mayAnswer() {
-        return lastCheck == null || reauthorize(lastCheck);
+    private boolean authorizeResponse() {
+        return responseCheck == null || reauthorize(responseCheck);
     }
 
-    @Override
-    public void onMessage(ByteBuf message) {
-        if (requested) {
-            finish(EXTRA_MESSAGE);
-            return;
-        }
-        requested = true;
-        handler.handle(this, message);
-    }
+    // Asynchronous steps
 
-    @Override
-    public void onHalfClose() {
-        if (!requested) {
-            finish(NO_MESSAGE);
-        }
-    }
-
-    @Override
-    public void onCancel(Status status) {
-        // A write that is under way stays so, and its answer is dropped by the call.
-        tell(null, null);
-        over();
-        unanswered();
-    }
-
-    /**
-     * Has something done, on the loop, if the call ends without an answer: the client goes away, or the call fails. At
-     * once if it has ended.
-     */
-    public void ifUnanswered(Runnable action) {
-        whenUnanswered = action;
-        if (ended) {
-            unanswered();
-        }
-    }
-
-    private void unanswered() {
-        Runnable action = whenUnanswered;
-        if (action != null) {
-            whenUnanswered = null;
-            action.run();
-        }
-    }
-
-    private void over() {
-        ended = true;
-        PiecedReply unfinished = pieces;
-        if (unfinished != null) {
-            pieces = null;
-            unfinished.end();
-        }
-    }
-
-    @Override
-    public void onWritable() {
-        PiecedReply unfinished = pieces;
-        if (unfinished != null) {
-            unfinished.advance();
-        }
-    }
-
-    /**
-     * Has a reader thread do something, and the call's loop go on with the outcome. If no reader takes the task, or if
-     * it fails, that is the answer.
-     */
-    public void onReader(Node node, Supplier<Runnable> read) {
+    /** Runs a step outside {@link #onMessage}, and fails the call if it throws. */
+    public void runStep(Runnable step) {
         try {
-            node.readers().execute(() -> {
-                Runnable then = readOrFail(read);
-                call.loop().execute(then);
-            });
-        } catch (RejectedExecutionException e) {
-            lastStep(() -> fail(ApiError.TOO_MANY_REQUESTS));
+            step.run();
+        } catch (RuntimeException e) {
+            failInternal(e);
         }
     }
 
-    /** Goes on when everything acknowledged before can be read and the caller is still authorized, or fails. */
-    public void afterReadBarrier(Node node, Runnable read) {
-        long askedNanos = isTraced() ? System.nanoTime() : 0;
+    /** Runs the step that sends the response, and then {@link #release}. */
+    public void runFinalStep(Runnable step) {
+        runStep(step);
+        release();
+    }
+
+    /** Runs a step once all acknowledged writes are readable, if the caller is still authorized. */
+    public void afterReadBarrier(Node node, Runnable step) {
+        long barrierStartNanos = isTraced() ? System.nanoTime() : 0;
         node.afterReadBarrier(call.loop(), error -> {
-            if (call instanceof TracedCall traced) {
-                traced.step("read barrier", askedNanos, System.nanoTime());
+            if (isTraced()) {
+                recordStep("read barrier", barrierStartNanos, System.nanoTime());
             }
             if (error != null) {
                 fail(error);
             } else if (reauthorize()) {
-                step(read);
+                runStep(step);
             }
         });
     }
 
-    /** Runs a step of the call that comes by another way than {@link #onMessage}: a failure ends the call. */
-    public void step(Runnable step) {
-        try {
-            step.run();
-        } catch (RuntimeException e) {
-            broken(e);
+    /** Like {@link CallTasks#tryOffload}, but fails the call if the work is rejected or throws. */
+    public void offload(Executor executor, Supplier<Runnable> work) {
+        boolean accepted = CallTasks.tryOffload(call, executor, () -> {
+            try {
+                return work.get();
+            } catch (RuntimeException | Error e) {
+                return () -> runFinalStep(() -> failInternal(e));
+            }
+        });
+        if (!accepted) {
+            runFinalStep(() -> fail(ApiError.TOO_MANY_REQUESTS));
         }
     }
 
-    /** Notes how to give back what making the answer takes, see {@link #release}. */
-    public void holds(Runnable release) {
-        Runnable before = held;
-        held = before == null
-                ? release
+    /** Proposes a command in the caller's name. The result is delivered on the event loop. */
+    public void propose(Node node, CommandType type, byte[] body, Consumer<Result> callback) {
+        node.submit(PendingWrite.of(type, body, call.loop(), callback).by(caller()));
+    }
+
+    /** Replaces the action that runs if the call is canceled or fails. It runs at once if the call is closed. */
+    public void onAbort(Runnable action) {
+        abortHandler = action;
+        if (closed) {
+            runAbortHandler();
+        }
+    }
+
+    private void runAbortHandler() {
+        Runnable action = abortHandler;
+        if (action != null) {
+            abortHandler = null;
+            action.run();
+        }
+    }
+
+    /** Adds an action that frees memory acquired for building the response. */
+    public void onRelease(Runnable action) {
+        Runnable previous = releaseActions;
+        releaseActions = previous == null
+                ? action
                 : () -> {
-                    before.run();
-                    release.run();
+                    previous.run();
+                    action.run();
                 };
     }
 
-    /** The answer is made, or nobody wants it: gives back what making it took, once. */
+    /** Runs the {@link #onRelease} actions once, when the response has been built or is no longer needed. */
     public void release() {
-        Runnable release = held;
-        if (release != null) {
-            held = null;
-            release.run();
+        Runnable actions = releaseActions;
+        if (actions != null) {
+            releaseActions = null;
+            actions.run();
         }
     }
 
-    /** The {@link #step} that answers; gives back what that took. */
-    public void lastStep(Runnable answer) {
-        step(answer);
-        release();
+    // Completion
+
+    /** Sends the response and closes the call. */
+    public void respond(MessageLite response) {
+        respond(Proto.frame(call, response));
     }
 
-    /** Ends the call because of a mistake of ours, or of corrupt files. */
-    public void broken(Throwable failure) {
-        LOG.atError().setCause(failure).log("a call failed");
-        finish(Errors.status(failure, BROKEN));
-    }
-
-    private Runnable readOrFail(Supplier<Runnable> read) {
-        try {
-            return read.get();
-        } catch (RuntimeException | Error e) {
-            return () -> lastStep(() -> broken(e));
-        }
-    }
-
-    /** Whether nobody waits for an answer any more. */
-    public boolean hasEnded() {
-        return ended;
-    }
-
-    /** Sends a long answer, which ends the call. */
-    public void send(PiecedReply reply) {
-        if (ended || !mayAnswer()) {
-            reply.end();
-        } else {
-            pieces = reply;
-            reply.start();
-        }
-    }
-
-    /** Sends the answer, one framed message, and ends the call. */
-    public void reply(ByteBuf framed) {
-        if (mayAnswer()) {
-            tell(framed, null);
-            over();
+    /** Sends a response that is already framed and closes the call. Takes ownership of the buffer. */
+    public void respond(ByteBuf framed) {
+        if (authorizeResponse()) {
+            logCall(framed, null);
+            close();
             call.reply(framed);
-            whenUnanswered = null;
+            abortHandler = null;
         } else {
             framed.release();
+        }
+    }
+
+    /** Starts sending a response in chunks; the last one closes the call. */
+    public void respond(ChunkedResponse response) {
+        if (closed || !authorizeResponse()) {
+            response.close();
+        } else {
+            chunkedResponse = response;
+            response.start();
         }
     }
 
@@ -356,19 +291,76 @@ public final class UnaryCall implements RawCall.Listener {
         finish(Errors.status(error));
     }
 
+    /** Logs an unexpected exception, caused by a bug or by corrupt files, and fails the call. */
+    public void failInternal(Throwable cause) {
+        LOG.atError().setCause(cause).log("a call failed");
+        finish(Errors.status(cause, Errors.INTERNAL_ERROR));
+    }
+
     public void finish(Status status) {
-        tell(null, status.isOk() ? pieces : null);
-        over();
+        logCall(null, status.isOk() ? chunkedResponse : null);
+        close();
         call.finish(status, new Metadata());
         if (!status.isOk()) {
-            unanswered();
+            runAbortHandler();
         }
     }
 
-    /** A call whose steps somebody wants to see. Owned by its loop, like any other. */
-    public interface TracedCall extends RawCall {
+    public boolean isClosed() {
+        return closed;
+    }
 
-        /** One of its steps is done; the times are those of {@link System#nanoTime}. On the loop or a reader thread. */
-        void step(String name, long startNanos, long endNanos);
+    private void close() {
+        closed = true;
+        ChunkedResponse response = chunkedResponse;
+        if (response != null) {
+            chunkedResponse = null;
+            response.close();
+        }
+    }
+
+    // Logging and tracing
+
+    /** Retains the request for logging and returns it. It must not contain unknown fields. */
+    public byte[] recordRequest(byte[] request) {
+        requestBytes = request;
+        return request;
+    }
+
+    /** Returns the recorded request, or an empty array. */
+    public byte[] recordedRequest() {
+        return requestBytes == null ? EMPTY : requestBytes;
+    }
+
+    public boolean isTraced() {
+        return call instanceof TracedCall;
+    }
+
+    /** See {@link TracedCall#step}. */
+    public void recordStep(String name, long stepStartNanos, long stepEndNanos) {
+        if (call instanceof TracedCall traced) {
+            traced.step(name, stepStartNanos, stepEndNanos);
+        }
+    }
+
+    private void logCall(@Nullable ByteBuf framed, @Nullable ChunkedResponse chunked) {
+        long nanos = System.nanoTime() - startNanos;
+        if (closed || !log.isEnabled(nanos)) {
+            return;
+        }
+        if (framed != null) {
+            int bytes = framed.readableBytes() - Proto.PREFIX_BYTES;
+            log.log(
+                    call,
+                    nanos,
+                    requestBytes,
+                    framed.nioBuffer(framed.readerIndex() + Proto.PREFIX_BYTES, bytes),
+                    bytes);
+        } else if (chunked != null) {
+            ChunkedResponse.Envelope envelope = chunked.envelope();
+            log.log(call, nanos, requestBytes, ByteBuffer.wrap(envelope.tail()), envelope.messageBytes());
+        } else {
+            log.log(call, nanos, requestBytes, null, 0);
+        }
     }
 }

@@ -8,14 +8,13 @@ import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.watch.model.EventBatch;
 import io.netty.buffer.ByteBuf;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes WatchResponses in their wire form.
- *
- * <p>A response costs what it copies: {@link EventHead} and events go into a {@link ResponseBuffer} one after the
- * other, without objects in between. The KeyValue inside an event is stored in its wire form already.
- * Stateless; used on the loops.
+ * Encodes WatchResponses without intermediate objects. Stored key-values are already in wire format, so a response is a
+ * copy of its {@link EventHead} and its events into a {@link ResponseBuffer}. Thread-safe.
  */
 final class WatchEncoder {
     private static final int TAG_WATCH_ID = 0x10;
@@ -29,7 +28,7 @@ final class WatchEncoder {
     private static final int TAG_EVENT_PREVIOUS = 0x1a;
     private static final int TYPE_DELETE = 1;
 
-    /** Most that a response without events takes, but for the reason of a refusal. */
+    /** Maximum size of a response without events, excluding the cancel reason. */
     private static final int MAX_CONTROL_BYTES = Proto.PREFIX_BYTES
             + HeaderWriter.MAX_BYTES
             + 2 * (1 + Proto.MAX_VARINT_BYTES)
@@ -37,7 +36,7 @@ final class WatchEncoder {
             + 1
             + Proto.MAX_VARINT_BYTES;
 
-    /** Beyond that a second copy costs more than encoding again. */
+    /** Larger batches are not cached for other watchers, because the extra copy costs more than encoding them again. */
     private static final int MAX_SHARED_BYTES = 64 * 1024;
 
     private final HeaderWriter headers;
@@ -46,12 +45,12 @@ final class WatchEncoder {
         this.headers = headers;
     }
 
-    /** Size of the header field of a response with this revision. */
+    /** Returns the size of the header field for a revision. */
     int headerBytes(long revision) {
         return headers.size(revision);
     }
 
-    /** What a response without events says besides its header and id. */
+    /** The fields of a response without events, other than header and watch ID. */
     record Flags(boolean created, boolean canceled, long compactRevision, String reason) {
         static final Flags PROGRESS = new Flags(false, false, 0, "");
         static final Flags CREATED = new Flags(true, false, 0, "");
@@ -66,7 +65,7 @@ final class WatchEncoder {
         }
     }
 
-    /** Adds a response without events. */
+    /** Appends a response without events. */
     void control(ResponseBuffer out, long watchId, long revision, Flags flags) {
         byte[] reason = flags.reason.getBytes(StandardCharsets.UTF_8);
         byte[] bytes = out.room(MAX_CONTROL_BYTES + reason.length);
@@ -78,16 +77,16 @@ final class WatchEncoder {
         if (reason.length > 0) {
             end = Proto.putBytesField(bytes, end, TAG_CANCEL_REASON, reason);
         }
-        Proto.putPrefix(bytes, out.length(), end);
+        Proto.setPrefix(bytes, out.length(), end);
         out.add(end);
     }
 
-    /** What the responses with events of one stream begin with, as long as they tell this revision. */
+    /** Returns the reusable head of event responses with the given header revision. */
     EventHead head(long revision) {
         return new EventHead(headers, revision);
     }
 
-    /** @param head as {@link #head(long)} made it; most responses of a turn have the same */
+    /** Appends a response with events. */
     void events(ResponseBuffer out, long watchId, EventHead head, EventBatch batch, boolean fragment) {
         int eventBytes = Math.toIntExact(batch.encodedBytes());
         byte[] bytes = out.room(Math.addExact(EventHead.MAX_BYTES, eventBytes));
@@ -104,13 +103,13 @@ final class WatchEncoder {
         out.add(begin + eventBytes);
     }
 
-    /** Writes the head of a response whose events follow in parts, so many bytes. */
+    /** Writes the head of a response whose events, of the given total size, follow in chunks. */
     void head(ByteBuf out, long watchId, EventHead head, int eventBytes) {
         byte[] bytes = new byte[EventHead.MAX_BYTES];
         out.writeBytes(bytes, 0, head.put(bytes, 0, watchId, false, eventBytes));
     }
 
-    /** Encodes events and nothing else. */
+    /** Returns only the encoded events. */
     byte[] part(EventBatch batch) {
         byte[] events = new byte[Math.toIntExact(batch.encodedBytes())];
         put(events, 0, batch);
@@ -131,7 +130,7 @@ final class WatchEncoder {
         }
     }
 
-    /** Puts what stands before the KeyValue of an event, and returns the place behind it. */
+    /** Writes the fields that precede the KeyValue of an event, and returns the next offset. */
     private static int putBegin(byte[] out, int place, Change change, byte @Nullable [] previous) {
         int keyValueBytes = change.keyValueBytes();
         int size = (change.delete() ? 2 : 0)
@@ -142,5 +141,98 @@ final class WatchEncoder {
         end = Proto.putVarintField(out, end, TAG_EVENT_TYPE, change.delete() ? TYPE_DELETE : 0);
         out[end] = TAG_EVENT_KV;
         return Proto.putVarint(out, end + 1, keyValueBytes);
+    }
+
+    /**
+     * The bytes that precede the events of a WatchResponse. The header is encoded once for all responses of a stream at
+     * one revision; only the watch ID and the length differ between watchers. Immutable.
+     *
+     * <pre>
+     *   flag, length | header field | watch id, fragment
+     *   5 bytes      | fixed        | variable
+     * </pre>
+     */
+    static final class EventHead {
+        static final int MAX_BYTES = Proto.PREFIX_BYTES + HeaderWriter.MAX_BYTES + 1 + Proto.MAX_VARINT_BYTES + 2;
+
+        private static final int TAG_WATCH_ID = 0x10;
+        private static final int TAG_FRAGMENT = 0x38;
+
+        private final byte[] fixed = new byte[Proto.PREFIX_BYTES + HeaderWriter.MAX_BYTES];
+        private final int fixedBytes;
+
+        EventHead(HeaderWriter headers, long revision) {
+            fixedBytes = headers.put(fixed, Proto.PREFIX_BYTES, revision);
+        }
+
+        /** Writes the head of a response with events of the given size, and returns the next offset. */
+        int put(byte[] out, int place, long watchId, boolean fragment, int eventBytes) {
+            System.arraycopy(fixed, 0, out, place, fixedBytes);
+            int end = Proto.putVarintField(out, place + fixedBytes, TAG_WATCH_ID, watchId);
+            end = Proto.putVarintField(out, end, TAG_FRAGMENT, fragment ? 1 : 0);
+            Proto.setPrefix(out, place, end + eventBytes);
+            return end;
+        }
+    }
+
+    /**
+     * Collects the responses of one stream in a dispatch round. Appending to an array is cheaper than to a
+     * {@link ByteBuf}, which then receives them all in one copy. Not thread-safe.
+     */
+    static final class ResponseBuffer {
+        /** Larger arrays are not pooled. This is enough for one catch-up batch. */
+        private static final int KEPT_BYTES = 256 * 1024;
+
+        private static final int FIRST_BYTES = 1024;
+
+        private byte[] bytes = new byte[FIRST_BYTES];
+        private int length;
+        private int messages;
+
+        /** Returns the array, grown to have the given free space after {@link #length}. */
+        byte[] room(int more) {
+            if (bytes.length - length < more) {
+                bytes = Arrays.copyOf(bytes, Math.max(2 * bytes.length, Math.addExact(length, more)));
+            }
+            return bytes;
+        }
+
+        int length() {
+            return length;
+        }
+
+        /** Records that a framed message was written up to the given offset. */
+        void add(int end) {
+            length = end;
+            messages++;
+        }
+
+        int messages() {
+            return messages;
+        }
+
+        void copyTo(ByteBuf out) {
+            out.writeBytes(bytes, 0, length);
+        }
+
+        /** The buffers of one event loop. One is usually enough, because its streams write one after the other. */
+        static final class Pool {
+            private static final int MOST = 16;
+
+            private final ArrayDeque<ResponseBuffer> free = new ArrayDeque<>();
+
+            ResponseBuffer take() {
+                ResponseBuffer last = free.pollLast();
+                return last == null ? new ResponseBuffer() : last;
+            }
+
+            void giveBack(ResponseBuffer used) {
+                if (free.size() < MOST && used.bytes.length <= KEPT_BYTES) {
+                    used.length = 0;
+                    used.messages = 0;
+                    free.add(used);
+                }
+            }
+        }
     }
 }

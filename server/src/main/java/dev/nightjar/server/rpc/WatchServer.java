@@ -4,24 +4,23 @@
  */
 package dev.nightjar.server.rpc;
 
+import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.core.watch.WatcherQuota;
 import dev.nightjar.server.node.Node;
+import dev.nightjar.server.rpc.WatchEncoder.ResponseBuffer;
 import dev.nightjar.wire.RawCall;
 import io.netty.util.AttributeKey;
 import io.netty.util.concurrent.FastThreadLocal;
 
-/**
- * The Watch service: opens a {@link ServerWatchStream} on the shard of the call's loop for each call. Any loop.
- */
-public final class WatchServer {
-    /** The watchers of a connection, over all its streams. */
+/** The Watch service. Opens a {@link ServerWatchStream} for each call, on the watch shard of the call's event loop. */
+public final class WatchServer implements Services.Service {
+    /** The watcher quota that all streams of a connection share. */
     private static final AttributeKey<WatcherQuota> WATCHERS = AttributeKey.valueOf(WatchServer.class, "watchers");
 
     private final Node node;
     private final WatchEncoder encoder;
     private final RequestObserver observer;
 
-    /** Of each loop. */
     private final FastThreadLocal<ResponseBuffer.Pool> buffers = new FastThreadLocal<>() {
         @Override
         protected ResponseBuffer.Pool initialValue() {
@@ -35,14 +34,14 @@ public final class WatchServer {
         this.observer = observer;
     }
 
+    @Override
+    public void register(Services registry) {
+        registry.bidirectional(WatchGrpc.getWatchMethod(), this::watch);
+    }
+
     RawCall.Listener watch(RawCall call, Authorization authorization) {
         WatcherQuota quota = call.ofConnection(WATCHERS, () -> new WatcherQuota(node.watchersPerConnection()));
         return new ServerWatchStream(
-                call,
-                encoder,
-                buffers.get(),
-                node.shardOf(call.loop()),
-                quota,
-                new ServerWatchStream.Outside(observer, authorization));
+                call, encoder, buffers.get(), node.shardOf(call.loop()), quota, observer, authorization);
     }
 }

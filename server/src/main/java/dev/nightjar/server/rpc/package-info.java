@@ -3,10 +3,13 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * The services of the API, one class each. Purpose: translate requests, check their shape, hand them on, encode the
- * answers; no logic of its own. Everything runs on the event loop that owns the call. May depend on {@code wire},
- * {@code server.node}, {@code server.config} for the version, and {@code core}, which is not written to here. Start
- * reading at {@link dev.nightjar.server.rpc.KvService}.
+ * The call handling that all gRPC services share: method registration, interception, authorization, response framing
+ * and error mapping. With its sub-packages, which hold the services, it corresponds to etcd's {@code api/v3rpc}.
+ *
+ * <p>Start with {@link dev.nightjar.server.rpc.Services}. A call passes through
+ * {@link dev.nightjar.server.rpc.CallInterceptor} and {@link dev.nightjar.server.rpc.AuthorizedCall}, and reaches its
+ * service as a {@link dev.nightjar.server.rpc.UnaryCall} or a stream. Code runs on the call's event loop unless noted
+ * otherwise, and changes replicated state only by proposing commands.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.rpc;

@@ -30,12 +30,12 @@ final class AnswerGateTest {
     }
 
     private UnaryCall call() {
-        return new UnaryCall(fake, NoAuth.INSTANCE, (unary, request) -> {});
+        return fake.newUnaryCall();
     }
 
     private UnaryCall ask(String name, long bytes) throws Exception {
         UnaryCall call = call();
-        loop.submit(() -> gate.whenFree(call, bytes, () -> {
+        loop.submit(() -> gate.acquire(call, bytes, () -> {
                     gone.add(name);
                     entered.add(call);
                 }))
@@ -109,8 +109,8 @@ final class AnswerGateTest {
     @Test
     void moreThanCanWaitAreRefused() throws Exception {
         ask("a", 100);
-        for (int i = 0; i < AnswerGate.MAX_WAITING; i++) {
-            assertThat(gate.enter(fake, 1, () -> {})).isTrue();
+        for (int i = 0; i < AnswerGate.MAX_WAITERS; i++) {
+            assertThat(gate.offer(fake, 1, () -> {})).isTrue();
         }
         assertThat(fake.ended).isNull();
         ask("late", 1);

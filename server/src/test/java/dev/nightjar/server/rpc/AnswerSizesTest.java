@@ -12,13 +12,14 @@ import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.server.rpc.AnswerGate.Estimator;
 import java.util.Collections;
 import org.junit.jupiter.api.Test;
 
 final class AnswerSizesTest {
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
     private static final ByteString END = ByteString.copyFromUtf8("l");
-    private static final long LARGE = AnswerSizes.LARGE_BYTES;
+    private static final long LARGE = Estimator.LARGE_BYTES;
     private static final long SORT = 3 * LARGE;
     private static final long VALUE = 50_000;
 
@@ -43,8 +44,8 @@ final class AnswerSizesTest {
                 .build();
     }
 
-    private static AnswerSizes sizes() {
-        return new AnswerSizes(query -> VALUE, query -> SORT);
+    private static Estimator sizes() {
+        return new Estimator(query -> VALUE, query -> SORT);
     }
 
     private static long bytes(RequestOp op, int count) {
@@ -54,28 +55,28 @@ final class AnswerSizesTest {
         TxnRequest failure = TxnRequest.newBuilder()
                 .addAllFailure(Collections.nCopies(count, op))
                 .build();
-        assertThat(sizes().expected(failure)).isEqualTo(sizes().expected(success));
-        AnswerSizes.Expected expected = sizes().expected(success);
-        assertThat(expected.memoryBytes()).isEqualTo(expected.answerBytes());
-        return expected.answerBytes();
+        assertThat(sizes().estimate(failure)).isEqualTo(sizes().estimate(success));
+        AnswerGate.Estimate expected = sizes().estimate(success);
+        assertThat(expected.memoryBytes()).isEqualTo(expected.responseBytes());
+        return expected.responseBytes();
     }
 
     @Test
-    void a_few_keys_count_with_what_they_hold_and_little_counts_as_nothing() {
+    void few_keys_count_with_their_size_and_small_responses_as_zero() {
         assertThat(bytes(range(ByteString.EMPTY, 0), 1)).isZero();
         assertThat(bytes(range(ByteString.EMPTY, 0), 2)).isEqualTo(2 * VALUE);
-        assertThat(bytes(range(END, AnswerSizes.FEW_KEYS), 3)).isEqualTo(3 * VALUE);
+        assertThat(bytes(range(END, Estimator.MAX_LOOKUP_KEYS), 3)).isEqualTo(3 * VALUE);
     }
 
     @Test
     void ranges_without_a_small_limit_are_large() {
         assertThat(bytes(range(END, 0), 1)).isEqualTo(LARGE);
-        assertThat(bytes(range(END, AnswerSizes.FEW_KEYS + 1), 1)).isEqualTo(LARGE);
+        assertThat(bytes(range(END, Estimator.MAX_LOOKUP_KEYS + 1), 1)).isEqualTo(LARGE);
         assertThat(bytes(range(END, Long.MAX_VALUE), 2)).isEqualTo(LARGE);
     }
 
     @Test
-    void a_count_is_small() {
+    void count_only_range_is_small() {
         RequestOp count = RequestOp.newBuilder()
                 .setRequestRange(
                         RangeRequest.newBuilder().setKey(KEY).setRangeEnd(END).setCountOnly(true))
@@ -84,27 +85,27 @@ final class AnswerSizesTest {
     }
 
     @Test
-    void writes_count_only_if_their_previous_values_are_wanted() {
+    void writes_count_only_with_prev_kv() {
         assertThat(bytes(put(false), 100)).isZero();
         assertThat(bytes(put(true), 100)).isEqualTo(LARGE);
         RequestOp delete =
                 RequestOp.newBuilder().setRequestDeleteRange(delete(END, true)).build();
         assertThat(bytes(delete, 1)).isEqualTo(LARGE);
-        assertThat(sizes().expected(delete(END, false)).answerBytes()).isZero();
-        assertThat(sizes().expected(delete(ByteString.EMPTY, true)).answerBytes())
+        assertThat(sizes().estimate(delete(END, false)).responseBytes()).isZero();
+        assertThat(sizes().estimate(delete(ByteString.EMPTY, true)).responseBytes())
                 .isZero();
-        assertThat(sizes().expected(delete(END, true)).answerBytes()).isEqualTo(LARGE);
+        assertThat(sizes().estimate(delete(END, true)).responseBytes()).isEqualTo(LARGE);
     }
 
     @Test
-    void nested_transactions_count() {
+    void nested_transactions_are_included() {
         TxnRequest inner = TxnRequest.newBuilder().addFailure(range(END, 0)).build();
         assertThat(bytes(RequestOp.newBuilder().setRequestTxn(inner).build(), 1))
                 .isEqualTo(LARGE);
     }
 
     @Test
-    void memory_for_sorting_is_that_of_one_range() {
+    void sort_memory_is_that_of_one_range() {
         RequestOp sorted = RequestOp.newBuilder()
                 .setRequestRange(RangeRequest.newBuilder()
                         .setKey(KEY)
@@ -114,13 +115,13 @@ final class AnswerSizesTest {
                 .build();
         TxnRequest twice =
                 TxnRequest.newBuilder().addSuccess(sorted).addSuccess(sorted).build();
-        assertThat(sizes().expected(twice)).isEqualTo(new AnswerSizes.Expected(LARGE, SORT));
+        assertThat(sizes().estimate(twice)).isEqualTo(new AnswerGate.Estimate(LARGE, SORT));
     }
 
     @Test
-    void what_is_not_looked_up_any_more_is_large() {
-        assertThat(ofEmptyValues(AnswerSizes.MAX_LOOKUPS)).isZero();
-        assertThat(ofEmptyValues(AnswerSizes.MAX_LOOKUPS + 1)).isEqualTo(LARGE);
+    void request_beyond_the_lookup_limit_is_large() {
+        assertThat(ofEmptyValues(Estimator.MAX_LOOKUPS)).isZero();
+        assertThat(ofEmptyValues(Estimator.MAX_LOOKUPS + 1)).isEqualTo(LARGE);
     }
 
     private static long ofEmptyValues(int reads) {
@@ -130,6 +131,6 @@ final class AnswerSizesTest {
         TxnRequest outer = TxnRequest.newBuilder()
                 .addSuccess(RequestOp.newBuilder().setRequestTxn(inner))
                 .build();
-        return new AnswerSizes(query -> 0, query -> 0).expected(outer).answerBytes();
+        return new Estimator(query -> 0, query -> 0).estimate(outer).responseBytes();
     }
 }

@@ -7,6 +7,7 @@ package dev.nightjar.server.rpc;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.ApiError;
+import dev.nightjar.server.rpc.Authority.AuthBarrier;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -40,7 +41,7 @@ final class AuthBarrierTest {
     }
 
     @Test
-    void large_requests_do_not_displace_small_ones_and_capacity_comes_back() {
+    void large_requests_do_not_displace_small_ones_and_capacity_is_released() {
         for (int round = 0; round < 2; round++) {
             await(100, 2 * LIMIT_BYTES);
             assertThat(waiting).hasSize(1);

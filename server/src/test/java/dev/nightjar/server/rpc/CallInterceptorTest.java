@@ -59,13 +59,13 @@ final class CallInterceptorTest {
     }
 
     @Test
-    void a_call_that_asks_for_nothing_may_begin_without_a_leader() {
+    void call_without_metadata_starts_without_a_leader() {
         assertThat(interceptor.check(PUT, headers(), false)).isNull();
         assertThat(counted).containsExactly("false unknown");
     }
 
     @Test
-    void a_call_that_wants_a_leader_needs_one() {
+    void call_that_requires_a_leader_is_rejected_without_one() {
         Http2Headers requireLeader = headers("hasleader", "true", "client-api-version", "3.6.1");
         assertThat(interceptor.check(PUT, requireLeader, true)).isEqualTo(ApiError.NO_LEADER);
         leaderKnown = true;
@@ -74,13 +74,13 @@ final class CallInterceptorTest {
     }
 
     @Test
-    void only_the_word_true_wants_a_leader() {
+    void only_the_value_true_requires_a_leader() {
         assertThat(interceptor.check(PUT, headers("hasleader", "false"), true)).isNull();
         assertThat(interceptor.check(PUT, headers("hasleader", ""), true)).isNull();
     }
 
     @Test
-    void a_version_must_be_utf8() {
+    void client_version_must_be_utf8() {
         assertThat(interceptor.check(PUT, headers("client-api-version", "\u00c3\u00a9"), false))
                 .isNull();
         assertThat(interceptor.check(PUT, headers("client-api-version", "\u00c3("), false))
@@ -89,7 +89,7 @@ final class CallInterceptorTest {
     }
 
     @Test
-    void a_learner_serves_little() {
+    void learner_serves_only_some_methods() {
         learner = true;
         assertThat(interceptor.check(PUT, headers(), false)).isEqualTo(ApiError.NOT_FOR_LEARNERS);
         assertThat(interceptor.check("etcdserverpb.Maintenance/Status", headers(), false))
@@ -106,7 +106,7 @@ final class CallInterceptorTest {
     }
 
     @Test
-    void a_stream_ends_when_there_has_been_no_leader_for_three_looks() {
+    void leader_bound_stream_is_closed_after_three_checks_without_a_leader() {
         FakeCall call = new FakeCall(loop);
         var _ = interceptor.startLeaderBound("method", call, EmptyHttp2Headers.INSTANCE, (_, _) -> handler);
         leaderKnown = true;
@@ -124,7 +124,7 @@ final class CallInterceptorTest {
     }
 
     @Test
-    void one_that_has_ended_is_left_alone() {
+    void closed_stream_is_not_closed_again() {
         FakeCall finished = new FakeCall(loop);
         var _ = interceptor.startLeaderBound("method", finished, EmptyHttp2Headers.INSTANCE, (call, _) -> {
             call.finish(Status.OK, new Metadata());

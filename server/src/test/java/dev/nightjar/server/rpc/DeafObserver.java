@@ -7,7 +7,7 @@ package dev.nightjar.server.rpc;
 import dev.nightjar.core.ApiError;
 import org.jspecify.annotations.Nullable;
 
-/** Counts nothing. Any thread. */
+/** Ignores all events. */
 final class DeafObserver implements RequestObserver {
     @Override
     public void written(String type, @Nullable ApiError error, long nanos) {}

@@ -23,7 +23,7 @@ import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** A call that keeps what it is given, and like a real one takes nothing after its end. */
+/** A call that records what is sent. Like a real one, it drops messages after it has finished. */
 class FakeCall implements RawCall {
     final List<byte[]> messages = new ArrayList<>();
     final List<ByteBuf> buffers = new ArrayList<>();
@@ -35,7 +35,7 @@ class FakeCall implements RawCall {
 
     boolean failsToSend;
 
-    /** Whether there are buffers. */
+    /** Whether {@link #buffer} succeeds. */
     boolean memory = true;
 
     boolean writable = true;
@@ -50,7 +50,16 @@ class FakeCall implements RawCall {
         this.loop = loop;
     }
 
-    /** The message that came in parts; fails if its prefix is not right. */
+    /** Returns a unary call on top of this one, without authentication, whose handler does nothing. */
+    public UnaryCall newUnaryCall() {
+        return newUnaryCall((_, _) -> {});
+    }
+
+    UnaryCall newUnaryCall(UnaryCall.Handler handler) {
+        return new UnaryCall(this, NoAuth.INSTANCE, new CallLog("test", Long.MAX_VALUE, false), handler);
+    }
+
+    /** Returns the message that was sent in chunks, and verifies its prefix. */
     byte[] joinedParts() {
         ByteBuf all = Unpooled.wrappedBuffer(parts.toArray(byte[][]::new));
         List<byte[]> bodies = unframe(all);
@@ -58,7 +67,7 @@ class FakeCall implements RawCall {
         return bodies.getFirst();
     }
 
-    /** Splits framed messages; fails if a prefix is not right. */
+    /** Splits framed messages, and verifies their prefixes. */
     static List<byte[]> unframe(ByteBuf framed) {
         List<byte[]> bodies = new ArrayList<>();
         while (framed.isReadable()) {
@@ -70,7 +79,7 @@ class FakeCall implements RawCall {
         return bodies;
     }
 
-    /** The one message of a buffer, which is released. */
+    /** Parses the only message in a buffer, and releases the buffer. */
     static <M> M only(ByteBuf framed, Parser<M> parser) throws InvalidProtocolBufferException {
         List<byte[]> bodies = unframe(framed);
         framed.release();
@@ -78,7 +87,7 @@ class FakeCall implements RawCall {
         return parser.parseFrom(bodies.getFirst());
     }
 
-    /** What the call ended with; fails if it has not. */
+    /** Returns the final status; fails if the call is still open. */
     Status status() {
         return Objects.requireNonNull(ended, "the call has not ended");
     }
@@ -93,7 +102,7 @@ class FakeCall implements RawCall {
 
     @Override
     public EventLoop loop() {
-        return Objects.requireNonNull(loop, "nothing in this test changes threads");
+        return Objects.requireNonNull(loop, "this call has no event loop");
     }
 
     @Override
@@ -109,7 +118,7 @@ class FakeCall implements RawCall {
     @Override
     public ByteBuf buffer(int initialCapacity) {
         if (!memory) {
-            throw new OutOfMemoryError("this call gets no buffer");
+            throw new OutOfMemoryError("simulated allocation failure");
         }
         ByteBuf buffer = Unpooled.buffer(initialCapacity);
         buffers.add(buffer);

@@ -57,7 +57,7 @@ final class KvRepliesTest {
     }
 
     @Test
-    void a_put_with_and_without_the_value_before() throws Exception {
+    void encodes_put_with_and_without_prev_kv() throws Exception {
         assertThat(FakeCall.only(replies.put(call, new Result.Put(9, null)), PutResponse.parser()))
                 .isEqualTo(PutResponse.newBuilder().setHeader(HEADER).build());
         KeyValue before = keyValue("k", 5000);
@@ -69,11 +69,12 @@ final class KvRepliesTest {
     }
 
     @Test
-    void a_delete_with_what_it_deleted() throws Exception {
+    void encodes_delete_with_prev_kvs() throws Exception {
         KeyValue a = keyValue("a", 1);
         KeyValue b = keyValue("b", 5000);
         assertThat(FakeCall.only(
-                        replies.deleted(call, new Result.Deleted(9, 2, List.of(a.toByteArray(), b.toByteArray()))),
+                        replies.deleteRange(
+                                call, new Result.Deleted(9, 2, List.of(a.toByteArray(), b.toByteArray()), 0)),
                         DeleteRangeResponse.parser()))
                 .isEqualTo(DeleteRangeResponse.newBuilder()
                         .setHeader(HEADER)
@@ -84,24 +85,24 @@ final class KvRepliesTest {
     }
 
     @Test
-    void a_transaction_gets_its_outer_header() throws Exception {
+    void adds_the_outer_header_to_a_transaction() throws Exception {
         TxnResponse inner = TxnResponse.newBuilder()
                 .setSucceeded(true)
                 .addResponses(ResponseOp.newBuilder()
                         .setResponsePut(PutResponse.newBuilder().setPrevKv(keyValue("k", 3))))
                 .build();
-        assertThat(FakeCall.only(replies.txn(call, new Result.Txn(9, inner)), TxnResponse.parser()))
+        assertThat(FakeCall.only(replies.txn(call, new Result.Txn(9, inner, 0)), TxnResponse.parser()))
                 .isEqualTo(inner.toBuilder().setHeader(HEADER).build());
     }
 
     @Test
-    void an_answer_that_is_only_a_header() throws Exception {
+    void encodes_a_header_only_response() throws Exception {
         assertThat(FakeCall.only(replies.header(call, 9), CompactionResponse.parser()))
                 .isEqualTo(CompactionResponse.newBuilder().setHeader(HEADER).build());
     }
 
     @Test
-    void a_range_in_full_and_with_keys_only() throws Exception {
+    void encodes_range_with_and_without_values() throws Exception {
         try (MvccStore store = TestStore.open(directory)) {
             WriteTxn txn = store.begin();
             txn.put(bytes("a"), ByteBuffer.wrap(bytes("1")), 0);
@@ -141,8 +142,8 @@ final class KvRepliesTest {
     }
 
     @Test
-    void an_answer_beyond_what_grpc_carries_is_an_error() {
-        Status status = KvReplies.tooLarge(KvReplies.MAX_MESSAGE_BYTES + 1);
+    void response_beyond_the_grpc_limit_is_an_error() {
+        Status status = LongReplies.tooLarge(LongReplies.MAX_MESSAGE_BYTES + 1);
         assertThat(status.getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
         assertThat(status.getDescription())
                 .isEqualTo("grpc: trying to send message larger than max (2147483648 vs. 2147483647)");

@@ -49,7 +49,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Timeout(value = 300, unit = TimeUnit.SECONDS)
 final class LongRepliesTest {
-    /** More than sorting begins with room for. */
+    /** More than the initial capacity of a sort. */
     private static final int KEYS = 3000;
 
     @TempDir
@@ -57,7 +57,7 @@ final class LongRepliesTest {
 
     private final DefaultEventLoop loop = new DefaultEventLoop();
     private final FakeCall fake = new FakeCall(loop);
-    private final UnaryCall call = new UnaryCall(fake, NoAuth.INSTANCE, (unary, request) -> {});
+    private final UnaryCall call = fake.newUnaryCall();
     private final ResponseBudget budget = new ResponseBudget(1 << 20);
     private volatile boolean readersBusy;
     private volatile boolean isDone;
@@ -139,8 +139,8 @@ final class LongRepliesTest {
 
     private void answer(Result.Deferred result) throws Exception {
         loop.submit(() -> {
-                    call.holds(() -> isDone = true);
-                    longReplies.answer(call, result);
+                    call.onRelease(() -> isDone = true);
+                    longReplies.respond(call, result);
                 })
                 .get();
     }

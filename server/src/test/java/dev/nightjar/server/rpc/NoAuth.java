@@ -9,7 +9,7 @@ import dev.nightjar.core.auth.Caller;
 import io.grpc.Status;
 import org.jspecify.annotations.Nullable;
 
-/** The authorization of a call while authentication is off. */
+/** The authorization of a call while authentication is disabled. */
 enum NoAuth implements Authorization {
     INSTANCE;
 

@@ -20,6 +20,7 @@ import dev.nightjar.core.watch.WatchableStore;
 import dev.nightjar.core.watch.WatcherQuota;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.TestStore;
+import dev.nightjar.server.rpc.WatchEncoder.ResponseBuffer;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -35,7 +36,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Two streams of one loop, which write into the same buffers in turn. */
+/** Two streams on one event loop, which share a buffer pool. */
 final class ServerWatchStreamTest {
     @TempDir
     Path directory;
@@ -64,12 +65,7 @@ final class ServerWatchStreamTest {
 
     private void watch(FakeCall call, String key) {
         var stream = new ServerWatchStream(
-                call,
-                encoder,
-                buffers,
-                shard,
-                new WatcherQuota(10),
-                new ServerWatchStream.Outside(new DeafObserver(), NoAuth.INSTANCE));
+                call, encoder, buffers, shard, new WatcherQuota(10), new DeafObserver(), NoAuth.INSTANCE);
         WatchRequest request = WatchRequest.newBuilder()
                 .setCreateRequest(WatchCreateRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)))
                 .build();
@@ -94,7 +90,7 @@ final class ServerWatchStreamTest {
         }
     }
 
-    /** Keys of the events of all responses but the first, which says that the watch is created. */
+    /** Returns the keys of all events, skipping the creation response. */
     private static List<String> events(FakeCall call) throws InvalidProtocolBufferException {
         List<String> keys = new ArrayList<>();
         for (byte[] message : call.messages.subList(1, call.messages.size())) {
@@ -106,7 +102,7 @@ final class ServerWatchStreamTest {
     }
 
     @Test
-    void each_gets_what_it_watches() throws IOException {
+    void each_stream_receives_only_its_events() throws IOException {
         watch(first, "a");
         watch(second, "b");
         put("a", "b");
@@ -117,7 +113,7 @@ final class ServerWatchStreamTest {
     }
 
     @Test
-    void one_that_cannot_be_sent_to_ends_alone() throws IOException {
+    void send_failure_closes_only_that_stream() throws IOException {
         watch(first, "a");
         watch(second, "b");
         first.failsToSend = true;
@@ -130,7 +126,7 @@ final class ServerWatchStreamTest {
     }
 
     @Test
-    void one_for_which_there_is_no_memory_ends_alone() throws IOException {
+    void allocation_failure_closes_only_that_stream() throws IOException {
         watch(first, "a");
         watch(second, "b");
         first.memory = false;
@@ -140,9 +136,9 @@ final class ServerWatchStreamTest {
         assertThat(events(second)).containsExactly("b", "b");
     }
 
-    /** Two streams of a connection that has room for one large event. */
+    /** Simulates a connection with capacity for one large event. */
     @Test
-    void a_large_event_has_been_passed_on_before_the_next_stream_is_asked() throws IOException {
+    void large_event_is_flushed_before_the_next_stream_is_served() throws IOException {
         List<FakeCall> calls = new ArrayList<>();
         for (int i = 0; i < 2; i++) {
             calls.add(new FakeCall() {
@@ -161,7 +157,7 @@ final class ServerWatchStreamTest {
     }
 
     @Test
-    void buffers_are_used_again_when_they_are_empty() {
+    void pooled_buffers_are_reused_and_empty() {
         ResponseBuffer one = buffers.take();
         assertThat(buffers.take()).isNotSameAs(one);
         one.room(100);

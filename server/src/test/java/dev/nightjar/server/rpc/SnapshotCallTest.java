@@ -7,6 +7,7 @@ package dev.nightjar.server.rpc;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.api.etcdserverpb.SnapshotResponse;
+import dev.nightjar.common.Throttle;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.LoginObserver;
 import dev.nightjar.core.backup.SnapshotFigures;
@@ -36,8 +37,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 300, unit = TimeUnit.SECONDS)
 final class SnapshotCallTest {
     private static final int KEYS = 3000;
-    private static final PiecedReply.Pace STRICT =
-            new PiecedReply.Pace(TimeUnit.MILLISECONDS.toNanos(20), Long.MAX_VALUE);
+    private static final ChunkedResponse.MinReadRate STRICT =
+            new ChunkedResponse.MinReadRate(TimeUnit.MILLISECONDS.toNanos(20), Long.MAX_VALUE);
 
     @TempDir
     Path directory;
@@ -51,6 +52,18 @@ final class SnapshotCallTest {
     private volatile boolean othersWait;
     private int endings;
 
+    private final SnapshotCall.Permit permit = new SnapshotCall.Permit() {
+        @Override
+        public boolean isContended() {
+            return othersWait;
+        }
+
+        @Override
+        public void release(boolean complete, long nanos) {
+            endings++;
+        }
+    };
+
     @BeforeEach
     void open() throws IOException {
         store = TestStore.open(directory, leases);
@@ -63,14 +76,14 @@ final class SnapshotCallTest {
         store.close();
     }
 
-    private SnapshotCall begin(PiecedReply.Pace pace) throws Exception {
+    private SnapshotCall begin(ChunkedResponse.MinReadRate pace) throws Exception {
         SnapshotCall call = call(pace);
         onLoop(() -> call.onMessage(Unpooled.EMPTY_BUFFER));
         return call;
     }
 
-    /** One whose request has not come. */
-    private SnapshotCall call(PiecedReply.Pace pace) {
+    /** Returns a call that has not received its request. */
+    private SnapshotCall call(ChunkedResponse.MinReadRate pace) {
         return new SnapshotCall(
                 fake,
                 NoAuth.INSTANCE,
@@ -82,21 +95,22 @@ final class SnapshotCallTest {
                 },
                 () -> StoreBackup.take(store, new Registries(store, leases, LoginObserver.NONE)),
                 pace,
-                () -> othersWait,
-                (complete, nanos) -> endings++);
+                permit,
+                Throttle.DEFAULT_MAX_DELAY,
+                store::publishedRevision);
     }
 
     private void onLoop(Runnable task) throws Exception {
         loop.submit(task).get();
     }
 
-    /** Does the next step, and what the loop does then. */
+    /** Runs the next step and its continuation on the event loop. */
     private void step() throws Exception {
         work.remove().run();
         onLoop(() -> {});
     }
 
-    /** Does all steps that are left. */
+    /** Runs all remaining steps. */
     private void finish() throws Exception {
         while (fake.ended == null) {
             while (loop.submit(work::isEmpty).get()) {
@@ -122,11 +136,11 @@ final class SnapshotCallTest {
     }
 
     @Test
-    void the_file_comes_in_messages_that_are_made_when_they_are_taken() throws Exception {
+    void messages_are_generated_only_while_the_call_is_writable() throws Exception {
         fake.writable = false;
-        SnapshotCall call = begin(PiecedReply.Pace.DEFAULT);
+        SnapshotCall call = begin(ChunkedResponse.MinReadRate.DEFAULT);
         measure();
-        assertThat(work).as("nothing is made for a client that takes nothing").isEmpty();
+        assertThat(work).as("steps while the call is not writable").isEmpty();
         fake.writable = true;
         onLoop(call::onWritable);
         finish();
@@ -139,13 +153,13 @@ final class SnapshotCallTest {
     }
 
     @Test
-    void a_call_that_ends_in_the_middle_gives_everything_back() throws Exception {
-        SnapshotCall call = begin(PiecedReply.Pace.DEFAULT);
+    void cancellation_releases_the_pinned_revision() throws Exception {
+        SnapshotCall call = begin(ChunkedResponse.MinReadRate.DEFAULT);
         step();
         TestStore.fill(store, KEYS, "new");
         assertThat(TestStore.compact(store)).isFalse();
         onLoop(() -> call.onCancel(Status.CANCELLED));
-        assertThat(TestStore.compact(store)).as("while a step is being done").isFalse();
+        assertThat(TestStore.compact(store)).as("while a step is running").isFalse();
         step();
         assertThat(TestStore.compact(store)).isTrue();
         assertThat(work).isEmpty();
@@ -153,18 +167,18 @@ final class SnapshotCallTest {
     }
 
     @Test
-    void a_client_that_stands_still_is_ended_once_compaction_waits_for_it() throws Exception {
+    void stalled_client_is_disconnected_when_it_blocks_compaction() throws Exception {
         var _ = begin(STRICT);
         fake.writable = false;
         measure();
         assertThat(loop.schedule(() -> fake.ended == null, 100, TimeUnit.MILLISECONDS)
                         .get())
-                .as("nobody waits for it, so that it may take its time")
+                .as("a stalled client is tolerated while it blocks nothing")
                 .isTrue();
         TestStore.fill(store, KEYS, "new");
-        var _ = TestStore.compact(store); // as far as it can
+        var _ = TestStore.compact(store); // stops at the pinned revision
         awaitEnd();
-        assertThat(fake.ended).isEqualTo(PiecedReply.TOO_SLOW);
+        assertThat(fake.ended).isEqualTo(ChunkedResponse.TOO_SLOW);
         assertThat(TestStore.compact(store)).isTrue();
     }
 
@@ -175,30 +189,30 @@ final class SnapshotCallTest {
     }
 
     @Test
-    void a_client_that_stands_still_is_ended_once_others_wait_for_it() throws Exception {
+    void stalled_client_is_disconnected_when_it_blocks_other_snapshots() throws Exception {
         var _ = begin(STRICT);
         fake.writable = false;
         measure();
         othersWait = true;
         awaitEnd();
-        assertThat(fake.ended).isEqualTo(SnapshotCall.OTHERS_WAIT);
+        assertThat(fake.ended).isEqualTo(SnapshotCall.BLOCKS_OTHERS);
         assertThat(endings).isEqualTo(1);
         TestStore.fill(store, KEYS, "new");
         assertThat(TestStore.compact(store)).isTrue();
     }
 
     @Test
-    void so_is_one_that_never_sends_its_request() throws Exception {
+    void client_that_sends_no_request_is_disconnected_when_it_blocks_others() throws Exception {
         var _ = call(STRICT);
         othersWait = true;
         awaitEnd();
-        assertThat(fake.ended).isEqualTo(SnapshotCall.OTHERS_WAIT);
+        assertThat(fake.ended).isEqualTo(SnapshotCall.BLOCKS_OTHERS);
         assertThat(endings).isEqualTo(1);
     }
 
     @Test
-    void without_memory_or_readers_it_goes_on_later_but_does_not_begin() throws Exception {
-        var _ = begin(PiecedReply.Pace.DEFAULT);
+    void running_snapshot_waits_for_memory_and_readers_but_a_new_one_is_rejected() throws Exception {
+        var _ = begin(ChunkedResponse.MinReadRate.DEFAULT);
         fake.hasMemory = false;
         measure();
         assertThat(loop.schedule(work::isEmpty, 100, TimeUnit.MILLISECONDS).get())
@@ -218,11 +232,12 @@ final class SnapshotCallTest {
                     throw new RejectedExecutionException("busy");
                 },
                 () -> {
-                    throw new IllegalStateException("not asked for");
+                    throw new IllegalStateException("must not be opened");
                 },
                 STRICT,
-                () -> othersWait,
-                (complete, nanos) -> endings++);
+                permit,
+                Throttle.DEFAULT_MAX_DELAY,
+                store::publishedRevision);
         onLoop(() -> refused.onMessage(Unpooled.EMPTY_BUFFER));
         assertThat(other.status().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
     }

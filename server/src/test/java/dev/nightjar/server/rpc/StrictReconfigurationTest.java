@@ -15,8 +15,8 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * Clusters are written as one letter for each member, the first one is who looks: {@code c} a voter with a steady
- * connection, {@code n} one with a new connection, {@code s} one that has started and is not connected, {@code u} one
+ * Clusters are written as one letter per member, starting with the local one: {@code c} a voter with a stable
+ * connection, {@code n} one with a new connection, {@code s} one that has started but is disconnected, {@code u} one
  * that has not started, {@code l} a learner.
  */
 class StrictReconfigurationTest {
@@ -48,7 +48,7 @@ class StrictReconfigurationTest {
     }
 
     @Test
-    void a_voter_comes_to_a_majority_that_has_started() {
+    void adding_a_voter_requires_a_started_quorum() {
         assertThat(in("c").add(false)).isNull();
         assertThat(in("ccc").add(false)).isNull();
         assertThat(in("cu").add(false)).isEqualTo(MEMBERS_NOT_STARTED);
@@ -57,7 +57,7 @@ class StrictReconfigurationTest {
     }
 
     @Test
-    void whoever_comes_needs_a_majority_that_is_connected() {
+    void adding_any_member_requires_a_connected_quorum() {
         for (boolean learner : List.of(false, true)) {
             assertThat(in("cc").add(learner)).isNull();
             assertThat(in("cn").add(learner)).isEqualTo(UNHEALTHY_CLUSTER);
@@ -68,20 +68,20 @@ class StrictReconfigurationTest {
     }
 
     @Test
-    void a_learner_may_come_before_the_last_one_has_started() {
+    void adding_a_learner_does_not_require_a_started_quorum() {
         assertThat(in("c").add(true)).isNull();
         assertThat(in("cl").add(true)).isNull();
         assertThat(in("cu").add(true)).isEqualTo(UNHEALTHY_CLUSTER);
     }
 
     @Test
-    void a_learner_may_always_go() {
+    void learner_can_always_be_removed() {
         assertThat(in("cl").remove(SECOND)).isNull();
         assertThat(in("clss").remove(SECOND)).isNull();
     }
 
     @Test
-    void a_voter_leaves_a_majority_that_has_started() {
+    void removing_a_voter_must_leave_a_started_quorum() {
         assertThat(in("c").remove(SELF)).isEqualTo(MEMBERS_NOT_STARTED);
         assertThat(in("cu").remove(SELF)).isEqualTo(MEMBERS_NOT_STARTED);
         assertThat(in("cu").remove(SECOND)).isNull();
@@ -90,7 +90,7 @@ class StrictReconfigurationTest {
     }
 
     @Test
-    void who_is_not_connected_may_go_and_who_is_leaves_a_majority_that_is() {
+    void removing_a_connected_voter_must_leave_a_connected_quorum() {
         assertThat(in("css").remove(SECOND)).isNull();
         assertThat(in("ccs").remove(SECOND)).isEqualTo(UNHEALTHY_CLUSTER);
         assertThat(in("cns").remove(SECOND)).isEqualTo(UNHEALTHY_CLUSTER);
@@ -100,12 +100,12 @@ class StrictReconfigurationTest {
     }
 
     @Test
-    void a_stranger_is_left_to_the_registry() {
+    void unknown_member_is_left_to_the_registry() {
         assertThat(in("c").remove(new MemberId(99))).isNull();
     }
 
     @Test
-    void a_learner_becomes_a_voter_among_a_majority_that_has_started() {
+    void promotion_requires_a_started_quorum() {
         assertThat(in("cl").promote()).isNull();
         assertThat(in("cul").promote()).isNull();
         assertThat(in("cuul").promote()).isEqualTo(MEMBERS_NOT_STARTED);

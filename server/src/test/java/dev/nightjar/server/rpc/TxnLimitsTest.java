@@ -99,7 +99,7 @@ final class TxnLimitsTest {
         return RequestOp.newBuilder().setRequestTxn(txn).build();
     }
 
-    /** Runs the operation so many times, each in a nested transaction. */
+    /** Returns a transaction that repeats the operation, each time in a nested transaction. */
     private static TxnRequest times(int count, RequestOp op) {
         return TxnRequest.newBuilder()
                 .addAllSuccess(Collections.nCopies(
@@ -123,7 +123,7 @@ final class TxnLimitsTest {
     }
 
     @Test
-    void nesting_does_not_multiply_work_on_much_data() {
+    void nesting_cannot_multiply_bulk_operations_on_large_data() {
         RequestOp rangeCompare = nested(TxnRequest.newBuilder().addCompare(compare("a", "b")));
         RequestOp byValue = RequestOp.newBuilder()
                 .setRequestRange(
@@ -137,7 +137,7 @@ final class TxnLimitsTest {
     }
 
     @Test
-    void many_operations_on_little_data_pass() {
+    void many_operations_on_small_data_pass() {
         assertThat(limits.isExceededBy(times(5000, read("v", "")))).isFalse();
         assertThat(limits.isExceededBy(times(TxnLimits.MAX_BULK_OPS, touch("a1"))))
                 .isFalse();

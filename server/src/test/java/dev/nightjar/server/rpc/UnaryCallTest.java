@@ -19,19 +19,18 @@ import org.junit.jupiter.api.Test;
 final class UnaryCallTest {
     private final FakeCall fake = new FakeCall();
     private final List<Integer> handled = new ArrayList<>();
-    private final UnaryCall call =
-            new UnaryCall(fake, NoAuth.INSTANCE, (unary, request) -> handled.add(request.readableBytes()));
+    private final UnaryCall call = fake.newUnaryCall((_, request) -> handled.add(request.readableBytes()));
 
     private static ByteBuf bytes(int count) {
         return Unpooled.wrappedBuffer(new byte[count]);
     }
 
     private ByteBuf answer() {
-        return Messages.frame(fake, PutResponse.getDefaultInstance());
+        return Proto.frame(fake, PutResponse.getDefaultInstance());
     }
 
     @Test
-    void the_request_is_handled_without_waiting_for_the_clients_end() {
+    void request_is_handled_before_half_close() {
         call.onMessage(bytes(3));
         assertThat(handled).containsExactly(3);
         assertThat(fake.ended).isNull();
@@ -40,7 +39,7 @@ final class UnaryCallTest {
     }
 
     @Test
-    void what_is_no_message_is_refused_as_etcd_does() {
+    void malformed_request_fails_as_in_etcd() {
         assertThat(call.parse(CompactionRequest.parser(), Unpooled.wrappedBuffer(new byte[] {0x08, 1})))
                 .isNotNull();
         assertThat(fake.ended).isNull();
@@ -51,18 +50,18 @@ final class UnaryCallTest {
     }
 
     @Test
-    void an_answer_is_one_message_and_ok() {
+    void response_is_one_message_with_status_ok() {
         call.onMessage(bytes(0));
-        call.reply(answer());
+        call.respond(answer());
         assertThat(fake.messages).containsExactly(new byte[0]);
         assertThat(fake.ended).isEqualTo(Status.OK);
     }
 
     @Test
-    void a_second_request_ends_the_call_and_the_late_answer_is_dropped() {
+    void second_request_fails_the_call_and_the_late_response_is_dropped() {
         call.onMessage(bytes(1));
         call.onMessage(bytes(2));
-        call.reply(answer());
+        call.respond(answer());
         assertThat(handled).containsExactly(1);
         assertThat(fake.status().getCode()).isEqualTo(Status.Code.INTERNAL);
         assertThat(fake.messages).isEmpty();
@@ -70,40 +69,40 @@ final class UnaryCallTest {
     }
 
     @Test
-    void whoever_works_for_a_client_hears_that_it_is_gone_also_if_that_was_before() {
+    void abort_handler_runs_on_cancellation_even_if_set_afterwards() {
         List<String> heard = new ArrayList<>();
-        call.ifUnanswered(() -> heard.add("gone"));
+        call.onAbort(() -> heard.add("gone"));
         assertThat(heard).isEmpty();
         call.onCancel(Status.CANCELLED);
         assertThat(heard).containsExactly("gone");
-        call.ifUnanswered(() -> heard.add("long gone"));
+        call.onAbort(() -> heard.add("long gone"));
         assertThat(heard).containsExactly("gone", "long gone");
     }
 
     @Test
-    void whoever_works_for_a_client_hears_that_its_call_has_failed_but_not_that_it_was_answered() {
+    void abort_handler_runs_on_failure_but_not_after_a_response() {
         List<String> heard = new ArrayList<>();
-        call.ifUnanswered(() -> heard.add("failed"));
+        call.onAbort(() -> heard.add("failed"));
         call.fail(ApiError.TOO_MANY_REQUESTS);
         assertThat(heard).containsExactly("failed");
         call.onCancel(Status.CANCELLED);
         assertThat(heard).hasSize(1);
-        UnaryCall answered = new UnaryCall(fake, NoAuth.INSTANCE, (itself, request) -> {});
-        answered.ifUnanswered(() -> heard.add("answered"));
-        answered.reply(answer());
+        UnaryCall answered = fake.newUnaryCall();
+        answered.onAbort(() -> heard.add("answered"));
+        answered.respond(answer());
         answered.onCancel(Status.CANCELLED);
         assertThat(heard).hasSize(1);
     }
 
     @Test
-    void what_an_answer_took_is_given_back_once_it_is_made_also_if_that_fails() {
+    void release_actions_run_once_after_the_final_step_even_if_it_fails() {
         List<String> released = new ArrayList<>();
-        call.holds(() -> released.add("one"));
-        call.holds(() -> released.add("other"));
+        call.onRelease(() -> released.add("one"));
+        call.onRelease(() -> released.add("other"));
         fake.failsToSend = true;
-        call.lastStep(() -> {
+        call.runFinalStep(() -> {
             assertThat(released).isEmpty();
-            call.reply(answer());
+            call.respond(answer());
         });
         assertThat(fake.status().getCode()).isEqualTo(Status.Code.INTERNAL);
         assertThat(released).containsExactly("one", "other");
@@ -126,9 +125,9 @@ final class UnaryCallTest {
     }
 
     @Test
-    void a_step_that_fails_ends_the_call() {
+    void exception_in_a_step_fails_the_call() {
         fake.failsToSend = true;
-        call.step(() -> call.reply(answer()));
+        call.runStep(() -> call.respond(answer()));
         assertThat(fake.status().getCode()).isEqualTo(Status.Code.INTERNAL);
         assertThat(fake.buffers).allMatch(buffer -> buffer.refCnt() == 0);
     }

@@ -24,7 +24,9 @@ import dev.nightjar.core.watch.model.WatchCreate;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.server.TestStore;
+import dev.nightjar.server.rpc.WatchEncoder.EventHead;
 import dev.nightjar.server.rpc.WatchEncoder.Flags;
+import dev.nightjar.server.rpc.WatchEncoder.ResponseBuffer;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
@@ -67,7 +69,7 @@ final class WatchEncoderTest {
     }
 
     @Test
-    void what_a_response_without_events_says() throws Exception {
+    void encodes_control_responses() throws Exception {
         encodes(0, 7, Flags.CREATED, WatchResponse.newBuilder().setCreated(true));
         encodes(5, 7, Flags.CANCELED, WatchResponse.newBuilder().setCanceled(true));
         encodes(-1, Long.MAX_VALUE, Flags.PROGRESS, WatchResponse.newBuilder());
@@ -84,16 +86,16 @@ final class WatchEncoderTest {
     }
 
     @Test
-    void the_header_has_the_size_that_is_told_to_the_engine() {
+    void header_has_the_reported_size() {
         ResponseBuffer out = new ResponseBuffer();
         encoder.control(out, 0, 300, Flags.PROGRESS);
         assertThat(out.length()).isEqualTo(Proto.PREFIX_BYTES + encoder.headerBytes(300));
     }
 
-    /** Watchers of one stream, with ids of different lengths. */
+    /** Watch IDs with encodings of different lengths. */
     private static final long[] IDS = {1, 0, 300, Long.MAX_VALUE, 1};
 
-    /** Encodes the events that the engine hands out, each batch once for each id: from the third on it is shared. */
+    /** Encodes each batch once per watch ID; from the third on, the cached encoding is used. */
     private final class Encoding implements WatchSink {
         final List<ByteBuf> encoded = new ArrayList<>();
         final List<Long> sizes = new ArrayList<>();
@@ -145,17 +147,17 @@ final class WatchEncoderTest {
 
         @Override
         public void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes) {
-            throw new AssertionError("no revision here is long");
+            throw new AssertionError("unexpected chunked response");
         }
 
         @Override
         public boolean takesPart() {
-            throw new AssertionError("no revision here is long");
+            throw new AssertionError("unexpected chunked response");
         }
 
         @Override
         public void part(EventBatch batch, boolean last) {
-            throw new AssertionError("no revision here is long");
+            throw new AssertionError("unexpected chunked response");
         }
 
         @Override
@@ -235,12 +237,12 @@ final class WatchEncoderTest {
     }
 
     @Test
-    void events_and_values_before_them_are_what_generated_messages_say() throws IOException {
+    void events_and_previous_values_match_generated_code() throws IOException {
         assertEncodes(3);
     }
 
     @Test
-    void a_long_value_makes_no_difference() throws IOException {
+    void large_values_match_generated_code() throws IOException {
         assertEncodes(45_000);
     }
 }

@@ -41,7 +41,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The watchers that a connection may have, counted over all its streams. */
+/** The limit on watchers applies to a connection, across all its streams. */
 @Timeout(300)
 final class WatcherQuotaTest {
     private static final int MOST = 2;
@@ -114,7 +114,7 @@ final class WatcherQuotaTest {
         return channel;
     }
 
-    /** A watch stream that waits for the answer to each request. */
+    /** A watch stream that waits for the response to each request. */
     private static final class Stream implements StreamObserver<WatchResponse> {
         private final BlockingQueue<WatchResponse> responses = new LinkedBlockingQueue<>();
         private final StreamObserver<WatchRequest> requests;
@@ -144,12 +144,12 @@ final class WatcherQuotaTest {
 
         @Override
         public void onError(Throwable error) {
-            // the channel is closed at the test's end
+            // the channel is closed at the end of the test
         }
 
         @Override
         public void onCompleted() {
-            // the server ends no watch stream
+            // the server never completes a watch stream
         }
     }
 
@@ -163,6 +163,6 @@ final class WatcherQuotaTest {
         assertThat(second.create().getCanceled()).as("one more than the limit").isTrue();
         assertThat(new Stream(connect()).create().getCanceled()).isFalse();
         first.cancel(0);
-        assertThat(second.create().getCanceled()).as("a place is free").isFalse();
+        assertThat(second.create().getCanceled()).as("quota was released").isFalse();
     }
 }

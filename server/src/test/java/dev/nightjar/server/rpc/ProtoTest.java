@@ -17,35 +17,35 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-final class MessagesTest {
+final class ProtoTest {
     private final FakeCall call = new FakeCall();
 
     @Test
-    void a_framed_message_is_what_was_built() throws Exception {
+    void framed_message_round_trips() throws Exception {
         PutResponse message = PutResponse.newBuilder()
                 .setPrevKv(KeyValue.newBuilder().setValue(ByteString.copyFrom(new byte[100_000])))
                 .build();
-        assertThat(FakeCall.only(Messages.frame(call, message), PutResponse.parser()))
+        assertThat(FakeCall.only(Proto.frame(call, message), PutResponse.parser()))
                 .isEqualTo(message);
-        assertThat(FakeCall.only(Messages.frame(call, PutResponse.getDefaultInstance()), PutResponse.parser()))
+        assertThat(FakeCall.only(Proto.frame(call, PutResponse.getDefaultInstance()), PutResponse.parser()))
                 .isEqualTo(PutResponse.getDefaultInstance());
     }
 
     @ParameterizedTest
     @ValueSource(longs = {0, 1, 127, 128, 16383, 16384, Integer.MAX_VALUE, Long.MAX_VALUE, -1, Long.MIN_VALUE})
-    void varints_are_protobufs(long value) throws Exception {
+    void varints_match_protobuf(long value) throws Exception {
         byte[] expected = new byte[CodedOutputStream.computeUInt64SizeNoTag(value)];
         CodedOutputStream.newInstance(expected).writeUInt64NoTag(value);
         ByteBuf out = Unpooled.buffer();
         Proto.writeVarint(out, value);
         byte[] written = new byte[out.readableBytes()];
         out.readBytes(written);
-        assertThat(written).isEqualTo(expected).hasSize(Proto.varintSize(value));
+        assertThat(written).isEqualTo(expected);
     }
 
     @ParameterizedTest
     @ValueSource(longs = {0, 1, 300, Long.MAX_VALUE})
-    void a_header_has_the_size_it_says_and_leaves_out_zeros(long number) throws Exception {
+    void header_has_the_reported_size_and_omits_zero_fields(long number) throws Exception {
         HeaderWriter writer = new HeaderWriter(-2, Long.MIN_VALUE, () -> number);
         ByteBuf out = Unpooled.buffer();
         writer.write(out, number);

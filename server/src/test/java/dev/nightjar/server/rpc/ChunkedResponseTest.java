@@ -28,20 +28,20 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Timeout(value = 300, unit = TimeUnit.SECONDS)
-final class PiecedReplyTest {
-    /** More than a cursor keeps places of, so that it pins its revision. */
+final class ChunkedResponseTest {
+    /** More keys than a cursor caches addresses for, so that it pins its revision. */
     private static final int KEYS = RangeCursor.KEPT_PLACES + 1000;
 
     private static final byte[] ALL = {0};
-    private static final PiecedReply.Pace STRICT =
-            new PiecedReply.Pace(TimeUnit.MILLISECONDS.toNanos(20), Long.MAX_VALUE);
+    private static final ChunkedResponse.MinReadRate STRICT =
+            new ChunkedResponse.MinReadRate(TimeUnit.MILLISECONDS.toNanos(20), Long.MAX_VALUE);
 
     @TempDir
     Path directory;
 
     private final DefaultEventLoop loop = new DefaultEventLoop();
     private final FakeCall fake = new FakeCall(loop);
-    private final UnaryCall call = new UnaryCall(fake, NoAuth.INSTANCE, (unary, request) -> {});
+    private final UnaryCall call = fake.newUnaryCall();
     private final Queue<Runnable> reads = new ArrayDeque<>();
     private final KvReplies replies = new KvReplies(new HeaderWriter(1, 2, () -> 3));
     private MvccStore store;
@@ -66,8 +66,8 @@ final class PiecedReplyTest {
         var _ = TestStore.compact(store);
     }
 
-    private void send(PiecedReply.Pace pace) throws Exception {
-        onLoop(() -> call.send(new PiecedReply(
+    private void send(ChunkedResponse.MinReadRate pace) throws Exception {
+        onLoop(() -> call.respond(new ChunkedResponse(
                 call,
                 read -> {
                     if (readersBusy) {
@@ -75,7 +75,7 @@ final class PiecedReplyTest {
                     }
                     reads.add(read);
                 },
-                replies.rangeOutline(7, cursor),
+                replies.rangeEnvelope(7, cursor),
                 cursor,
                 pace)));
     }
@@ -84,7 +84,7 @@ final class PiecedReplyTest {
         loop.submit(task).get();
     }
 
-    /** Runs the next read, and what the loop does then. */
+    /** Runs the next read and its continuation on the event loop. */
     private void read() throws Exception {
         reads.remove().run();
         onLoop(() -> {});
@@ -95,13 +95,13 @@ final class PiecedReplyTest {
         RangeResponse expected = RangeResponse.parseFrom(
                 FakeCall.unframe(replies.range(new FakeCall(loop), 7, store.range(RangeQuery.range(ALL, ALL)), false))
                         .getFirst());
-        send(PiecedReply.Pace.DEFAULT);
+        send(ChunkedResponse.MinReadRate.DEFAULT);
         while (fake.ended == null) {
             assertThat(reads).hasSize(1);
             read();
         }
         assertThat(fake.ended).isEqualTo(Status.OK);
-        assertThat(fake.parts).hasSizeGreaterThan(2).allMatch(part -> part.length <= PiecedReply.PIECE_BYTES);
+        assertThat(fake.parts).hasSizeGreaterThan(2).allMatch(part -> part.length <= ChunkedResponse.CHUNK_BYTES);
         assertThat(RangeResponse.parseFrom(fake.joinedParts())).isEqualTo(expected);
         assertThat(fake.buffers).allMatch(buffer -> buffer.refCnt() == 0);
         compactPast();
@@ -111,7 +111,7 @@ final class PiecedReplyTest {
     @Test
     void nothingIsMadeForAClientThatTakesNothing() throws Exception {
         fake.writable = false;
-        send(PiecedReply.Pace.DEFAULT);
+        send(ChunkedResponse.MinReadRate.DEFAULT);
         assertThat(reads).isEmpty();
         fake.writable = true;
         onLoop(call::onWritable);
@@ -124,12 +124,12 @@ final class PiecedReplyTest {
 
     @Test
     void aCallThatEndsInTheMiddleGivesEverythingBack() throws Exception {
-        send(PiecedReply.Pace.DEFAULT);
+        send(ChunkedResponse.MinReadRate.DEFAULT);
         read();
         compactPast();
         assertThat(TestStore.compact(store)).isFalse();
         onLoop(() -> call.onCancel(Status.CANCELLED));
-        assertThat(TestStore.compact(store)).as("while a piece is being copied").isFalse();
+        assertThat(TestStore.compact(store)).as("while a chunk is being copied").isFalse();
         read();
         assertThat(TestStore.compact(store)).isTrue();
         assertThat(reads).isEmpty();
@@ -140,7 +140,7 @@ final class PiecedReplyTest {
     @Test
     void aCallThatHasEndedBeforeItsAnswerGivesEverythingBack() throws Exception {
         onLoop(() -> call.onCancel(Status.CANCELLED));
-        send(PiecedReply.Pace.DEFAULT);
+        send(ChunkedResponse.MinReadRate.DEFAULT);
         assertThat(reads).isEmpty();
         compactPast();
         assertThat(TestStore.compact(store)).isTrue();
@@ -151,7 +151,7 @@ final class PiecedReplyTest {
         send(STRICT);
         fake.writable = false;
         read();
-        onLoop(() -> {}); // nobody waits for the client, so that it may take its time
+        onLoop(() -> {}); // a stalled client is tolerated while it blocks nothing
         assertThat(loop.schedule(() -> fake.ended == null, 100, TimeUnit.MILLISECONDS)
                         .get())
                 .isTrue();
@@ -159,13 +159,13 @@ final class PiecedReplyTest {
         while (loop.submit(() -> fake.ended == null).get()) {
             Thread.onSpinWait();
         }
-        assertThat(fake.ended).isEqualTo(PiecedReply.TOO_SLOW);
+        assertThat(fake.ended).isEqualTo(ChunkedResponse.TOO_SLOW);
         assertThat(TestStore.compact(store)).isTrue();
     }
 
     @Test
     void aClientThatReadsOnIsLeftInPeaceByCompaction() throws Exception {
-        send(new PiecedReply.Pace(TimeUnit.MILLISECONDS.toNanos(20), 0));
+        send(new ChunkedResponse.MinReadRate(TimeUnit.MILLISECONDS.toNanos(20), 0));
         read();
         compactPast();
         assertThat(loop.schedule(() -> fake.ended == null, 100, TimeUnit.MILLISECONDS)
@@ -182,7 +182,7 @@ final class PiecedReplyTest {
     @Test
     void withoutMemoryOrReadersTheAnswerGoesOnLater() throws Exception {
         fake.hasMemory = false;
-        send(PiecedReply.Pace.DEFAULT);
+        send(ChunkedResponse.MinReadRate.DEFAULT);
         assertThat(reads).isEmpty();
         readersBusy = true;
         fake.hasMemory = true;
@@ -200,9 +200,9 @@ final class PiecedReplyTest {
 
     @Test
     void aReadThatFailsEndsTheCall() throws Exception {
-        send(PiecedReply.Pace.DEFAULT);
+        send(ChunkedResponse.MinReadRate.DEFAULT);
         read();
-        cursor.copy(ByteBuffer.allocate(100)); // what is copied behind the answer's back is missing there
+        cursor.copy(ByteBuffer.allocate(100)); // steals bytes, so that the response comes out too short
         while (fake.ended == null) {
             read();
         }

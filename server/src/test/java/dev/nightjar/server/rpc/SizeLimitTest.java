@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-final class RequestSizeTest {
-    /** The first line was measured on etcd: with a request of 1,572,847 bytes its entry has 1.5 MiB to the byte. */
+final class SizeLimitTest {
+    /** The first row was measured on etcd: a request of 1,572,847 bytes gives an entry of exactly 1.5 MiB. */
     @ParameterizedTest
     @CsvSource({
         "0d8812d7cd4d463e, 1572847, 17",
@@ -20,9 +20,8 @@ final class RequestSizeTest {
         "0d8812d7cd4d463e, 127, 15",
         "0d8812d7cd4d463e, 128, 16",
     })
-    void the_envelope_depends_on_the_members_last_digits_and_the_requests_size(
-            String memberId, int requestBytes, int envelopeBytes) {
-        assertThat(RequestSize.envelopeBytes(Long.parseUnsignedLong(memberId, 16), requestBytes))
+    void envelope_size_depends_on_member_id_and_request_size(String memberId, int requestBytes, int envelopeBytes) {
+        assertThat(SizeLimit.envelopeBytes(Long.parseUnsignedLong(memberId, 16), requestBytes))
                 .isEqualTo(envelopeBytes);
     }
 }

@@ -1,0 +1,307 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.apply;
+
+import com.google.protobuf.MessageLite;
+import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.api.etcdserverpb.DeleteRangeResponse;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.api.etcdserverpb.PutResponse;
+import dev.nightjar.api.etcdserverpb.RequestOp;
+import dev.nightjar.api.etcdserverpb.ResponseHeader;
+import dev.nightjar.api.etcdserverpb.ResponseOp;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.etcdserverpb.TxnResponse;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.lease.Lease;
+import dev.nightjar.core.lease.Lessor;
+import dev.nightjar.core.mvcc.KvView;
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.RangeQuery;
+import dev.nightjar.core.mvcc.RangeResult;
+import dev.nightjar.core.mvcc.ResponseBudget.Reservation;
+import dev.nightjar.core.mvcc.WriteTxn;
+import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+
+/**
+ * Applies puts, deletes and transactions to the store, and keeps lease attachments and operation counts in step.
+ * Confined to the apply thread.
+ *
+ * <p>Two kinds of commands are small in the log but large in the store: a put with {@code ignore_value} rewrites the
+ * whole value, and a range delete writes a tombstone per key. A log entry cannot be split across store frames, so such
+ * commands could produce a frame that no member can write, again at every restart. This <em>growth</em> is therefore
+ * limited per entry. It depends only on the entry and the preceding state, so all members reject the same commands.
+ */
+final class KvApplier {
+
+    /**
+     * Twice the largest transaction under default limits (128 values of 1.5 MiB), or a delete of five million typical
+     * keys, and still far below the maximum frame size.
+     */
+    static final long MAX_ENTRY_GROWTH_BYTES = 512L << 20;
+
+    private static final byte[] NO_END = {};
+
+    private final MvccStore store;
+    private final Lessor lessor;
+    private final OperationCounts counts;
+    private final long maxGrowthBytes;
+    private long remainingGrowthBytes;
+
+    KvApplier(MvccStore store, Lessor lessor, OperationCounts counts, long maxGrowthBytes) {
+        this.store = store;
+        this.lessor = lessor;
+        this.counts = counts;
+        this.maxGrowthBytes = maxGrowthBytes;
+    }
+
+    void beginEntry() {
+        remainingGrowthBytes = maxGrowthBytes;
+    }
+
+    private boolean tryGrow(long bytes) {
+        if (bytes > remainingGrowthBytes) {
+            return false;
+        }
+        remainingGrowthBytes -= bytes;
+        return true;
+    }
+
+    private boolean isValidLease(long id) {
+        return id == 0 || lessor.find(id) != null;
+    }
+
+    Result put(PutCommand put, Reservation reservation) {
+        if (!isValidLease(put.lease())) {
+            return new Result.Failed(ApiError.LEASE_NOT_FOUND);
+        }
+        WriteTxn txn = store.begin();
+        try {
+            ByteBuffer value = put.value();
+            long lease = put.lease();
+            if (put.ignoreValue() || put.ignoreLease()) {
+                KvView current = txn.get(put.key());
+                if (current == null) {
+                    return new Result.Failed(ApiError.KEY_NOT_FOUND);
+                }
+                if (put.ignoreValue() && !tryGrow(current.valueLength())) {
+                    return new Result.Failed(ApiError.REQUEST_TOO_LARGE);
+                }
+                value = put.ignoreValue() ? current.value() : value;
+                lease = put.ignoreLease() ? current.lease() : lease;
+            }
+            putKey(txn, put.key(), value, lease);
+            KvView previous = put.previous() ? txn.previous() : null;
+            if (previous == null) {
+                return new Result.Put(txn.revision(), null);
+            }
+            if (reservation.tryAdd(1, previous.encodedLength())) {
+                return new Result.Put(txn.revision(), previous.toByteArray(false), reservation.bytes());
+            }
+            PutResponse skeleton = PutResponse.getDefaultInstance();
+            return defer(txn, skeleton, RangeQuery.of(put.key()), DeferredResponse.TAG_PUT_PREV_KV, reservation);
+        } finally {
+            txn.end();
+        }
+    }
+
+    Result deleteRange(DeleteRangeRequest request, Reservation reservation) {
+        WriteTxn txn = store.begin();
+        try {
+            byte[] key = request.getKey().toByteArray();
+            byte[] end = request.getRangeEnd().toByteArray();
+            if (!tryGrow(txn.deleteBytes(key, end, remainingGrowthBytes))) {
+                return new Result.Failed(ApiError.REQUEST_TOO_LARGE);
+            }
+            DeleteResult deleted = deleteKeys(txn, key, end);
+            List<byte[]> previous = new ArrayList<>();
+            if (request.getPrevKv()) {
+                if (!TxnResponseBuilder.tryReserve(reservation, deleted)) {
+                    var skeleton = DeleteRangeResponse.newBuilder().setDeleted(deleted.count());
+                    RangeQuery query = RangeQuery.range(key, end);
+                    return defer(txn, skeleton.build(), query, DeferredResponse.TAG_DELETE_PREV_KVS, reservation);
+                }
+                deleted.forEach(kv -> previous.add(kv.previous().toByteArray(false)));
+            }
+            return new Result.Deleted(txn.revision(), deleted.count(), previous, reservation.bytes());
+        } finally {
+            txn.end();
+        }
+    }
+
+    /** Returns a result whose previous key-values are read when the response is sent. */
+    private Result defer(WriteTxn txn, MessageLite skeleton, RangeQuery query, byte tag, Reservation reservation) {
+        if (reservation.isDiscarded()) {
+            return new Result.Ok(txn.revision());
+        }
+        var read = new DeferredResponse.Read(0, query.atRevision(txn.baseRevision()), List.of(), 0, tag, false);
+        var response = new DeferredResponse(store.view(txn.baseRevision()), skeleton, List.of(read));
+        return new Result.Deferred(txn.revision(), response, 0);
+    }
+
+    /**
+     * Deletes the keys of a lease in key order, in one revision. Returns false if the entry's growth limit, which
+     * allows millions of keys, was reached first; the remaining keys are left for another attempt.
+     */
+    boolean deleteLeaseKeys(Lease lease) {
+        WriteTxn txn = store.begin();
+        try {
+            for (byte[] key : lease.keys()) {
+                if (!tryGrow(WriteTxn.tombstoneBytes(key))) {
+                    return false;
+                }
+                txn.deleteExisting(key);
+                lessor.moved(key, lease.id(), 0);
+                counts.delete();
+            }
+            return true;
+        } finally {
+            txn.end();
+        }
+    }
+
+    Result txn(TxnRequest request, Reservation reservation) {
+        return new TxnExecution(store.begin(), reservation).execute(request);
+    }
+
+    private void putKey(WriteTxn txn, byte[] key, ByteBuffer value, long lease) {
+        txn.put(key, value, lease);
+        lessor.moved(key, txn.previousLease(), lease);
+        counts.put(key.length + (long) value.remaining());
+    }
+
+    private DeleteResult deleteKeys(WriteTxn txn, byte[] key, byte[] end) {
+        DeleteResult deleted = txn.delete(key, end);
+        if (deleted.hadLeases()) {
+            deleted.forEach(kv -> lessor.moved(kv.key(), kv.lease(), 0));
+        }
+        counts.delete();
+        return deleted;
+    }
+
+    /**
+     * Plans and executes one transaction. All reads go through the write transaction, even at an old revision, because
+     * earlier commands of the batch may not be published yet.
+     */
+    private final class TxnExecution implements TxnPlan.Source {
+        private final WriteTxn txn;
+        private final TxnPlan plan;
+        private final TxnResponseBuilder builder;
+
+        TxnExecution(WriteTxn txn, Reservation reservation) {
+            this.txn = txn;
+            this.plan = new TxnPlan(
+                    this, KvApplier.this::isValidLease, store.currentRevision(), store.currentCompactedRevision());
+            this.builder = new TxnResponseBuilder(this, reservation, txn.baseRevision());
+        }
+
+        @Override
+        public RangeResult range(RangeQuery query) {
+            return txn.range(query);
+        }
+
+        @Override
+        public void walk(RangeQuery query, Predicate<KvView> visitor) {
+            txn.walk(query, visitor);
+        }
+
+        Result execute(TxnRequest request) {
+            ApiError error = plan.evaluate(request);
+            if (error == null && !tryGrow(growthBytes())) {
+                error = ApiError.REQUEST_TOO_LARGE;
+            }
+            if (error != null) {
+                txn.end();
+                return new Result.Failed(error);
+            }
+            TxnResponse response = executeBranch(request);
+            long revision = txn.revision();
+            txn.end();
+            return builder.build(store::view, revision, response);
+        }
+
+        /** Stops counting once the entry's limit is exceeded. */
+        private long growthBytes() {
+            long bytes = plan.retainedValueBytes();
+            for (DeleteRangeRequest delete : plan.deletes()) {
+                if (bytes > remainingGrowthBytes) {
+                    break;
+                }
+                bytes += txn.deleteBytes(
+                        delete.getKey().toByteArray(),
+                        delete.getRangeEnd().toByteArray(),
+                        remainingGrowthBytes - bytes);
+            }
+            return bytes;
+        }
+
+        private TxnResponse executeBranch(TxnRequest request) {
+            boolean succeeded = plan.nextSucceeded();
+            TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
+            List<RequestOp> ops = succeeded ? request.getSuccessList() : request.getFailureList();
+            if (ops.size() > 1) {
+                counts.txn();
+            }
+            for (RequestOp op : ops) {
+                response.addResponses(executeOp(op));
+            }
+            return response.build();
+        }
+
+        private ResponseOp.Builder executeOp(RequestOp op) {
+            builder.beginOperation();
+            ResponseOp.Builder response = ResponseOp.newBuilder();
+            return switch (op.getRequestCase()) {
+                case REQUEST_RANGE -> {
+                    counts.range();
+                    yield response.setResponseRange(builder.range(op.getRequestRange(), txn.revision()));
+                }
+                case REQUEST_PUT -> response.setResponsePut(put(op.getRequestPut()));
+                case REQUEST_DELETE_RANGE -> response.setResponseDeleteRange(delete(op.getRequestDeleteRange()));
+                case REQUEST_TXN ->
+                    // As in etcd, the header of a nested response is present but empty.
+                    response.setResponseTxn(executeBranch(op.getRequestTxn()).toBuilder()
+                            .setHeader(ResponseHeader.getDefaultInstance()));
+                case REQUEST_NOT_SET -> throw new IllegalStateException("an empty operation passed validation");
+            };
+        }
+
+        private PutResponse put(PutRequest request) {
+            byte[] key = request.getKey().toByteArray();
+            boolean needsPrevious = request.getPrevKv() || request.getIgnoreValue() || request.getIgnoreLease();
+            KvView previous = needsPrevious ? txn.get(key) : null;
+            // Copy it first: the next write may invalidate the KvView.
+            PutResponse.Builder response = PutResponse.newBuilder();
+            if (request.getPrevKv() && previous != null) {
+                builder.addPrevKv(response, key, previous);
+            }
+            ByteBuffer value = request.getIgnoreValue() && previous != null
+                    ? previous.value()
+                    : request.getValue().asReadOnlyByteBuffer();
+            long lease = request.getIgnoreLease() && previous != null ? previous.lease() : request.getLease();
+            putKey(txn, key, value, lease);
+            builder.recordWrite(key, NO_END);
+            return response.setHeader(TxnResponseBuilder.header(txn.revision())).build();
+        }
+
+        private DeleteRangeResponse delete(DeleteRangeRequest request) {
+            DeleteRangeResponse.Builder response = DeleteRangeResponse.newBuilder();
+            RangeQuery query = RangeQueries.all(request.getKey(), request.getRangeEnd());
+            DeleteResult deleted = deleteKeys(txn, query.key(), query.end());
+            if (request.getPrevKv()) {
+                builder.addPrevKvs(response, query, deleted);
+            }
+            if (deleted.count() > 0) { // otherwise the transaction may not create a revision
+                builder.recordWrite(query.key(), query.end());
+            }
+            response.setDeleted(deleted.count());
+            return response.setHeader(TxnResponseBuilder.header(txn.revision())).build();
+        }
+    }
+}

@@ -1,0 +1,43 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc;
+
+import dev.nightjar.wire.RawCall;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+
+/** Schedules the work of a call outside its event loop callbacks. */
+public final class CallTasks {
+
+    /** Negligible for a client that is waiting for megabytes. */
+    private static final long RETRY_DELAY_MILLIS = 20;
+
+    private CallTasks() {}
+
+    /**
+     * Runs {@code work} on an executor, and then the continuation that it returns on the call's event loop.
+     *
+     * @return false if the executor rejected the work
+     */
+    public static boolean tryOffload(RawCall call, Executor executor, Supplier<Runnable> work) {
+        try {
+            executor.execute(() -> call.loop().execute(work.get()));
+            return true;
+        } catch (RejectedExecutionException e) {
+            return false;
+        }
+    }
+
+    /**
+     * Runs a task on the call's event loop after a short delay. Used to poll for direct memory and reader threads,
+     * whose availability is not signaled. Thread-safe.
+     */
+    public static void retryLater(RawCall call, Runnable task) {
+        // A scheduled future would swallow the task's exception; execute() logs it.
+        var _ = call.loop().schedule(() -> call.loop().execute(task), RETRY_DELAY_MILLIS, TimeUnit.MILLISECONDS);
+    }
+}

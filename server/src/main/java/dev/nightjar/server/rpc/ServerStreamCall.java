@@ -1,0 +1,102 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
+import dev.nightjar.wire.RawCall;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+
+/** Base class of calls with one request and a stream of responses. Confined to the call's event loop. */
+public abstract class ServerStreamCall<M extends Message> implements RawCall.Listener {
+
+    protected final RawCall call;
+    protected final Authorization authorization;
+    private final Parser<M> parser;
+    private final String description;
+    private boolean requestReceived;
+    private boolean closed;
+
+    /** @param description names the call in error messages, such as "a snapshot" */
+    protected ServerStreamCall(RawCall call, Authorization authorization, Parser<M> parser, String description) {
+        this.call = call;
+        this.authorization = authorization;
+        this.parser = parser;
+        this.description = description;
+    }
+
+    protected abstract void onRequest(M request);
+
+    /** Called once when the call finishes or is canceled. */
+    protected void onClose(boolean ok) {}
+
+    @Override
+    public final void onMessage(ByteBuf message) {
+        if (requestReceived) {
+            finish(Errors.tooManyMessages(description));
+            return;
+        }
+        requestReceived = true;
+        M request;
+        try {
+            request = ProtoParser.parseRequest(parser, message.nioBuffer());
+        } catch (InvalidProtocolBufferException e) {
+            finish(Errors.malformed(e));
+            return;
+        }
+        onRequest(request);
+    }
+
+    @Override
+    public final void onHalfClose() {
+        if (!requestReceived) {
+            finish(Errors.missingMessage(description));
+        }
+    }
+
+    @Override
+    public final void onCancel(Status status) {
+        if (!closed) {
+            closed = true;
+            onClose(false);
+        }
+    }
+
+    /** Returns whether the check passes, and otherwise fails the call. */
+    protected final boolean authorize(Authorization.Check check) {
+        ApiError denied = authorization.check(check);
+        if (denied != null) {
+            finish(authorization.status(denied));
+        }
+        return denied == null;
+    }
+
+    /** Asks for the request to be delivered again; see {@link Authorization#retryAfterBarrier}. */
+    protected final boolean retryAfterBarrier() {
+        requestReceived = !authorization.retryAfterBarrier(false);
+        return !requestReceived;
+    }
+
+    protected final boolean isClosed() {
+        return closed;
+    }
+
+    protected final void fail(ApiError error) {
+        finish(Errors.status(error));
+    }
+
+    protected final void finish(Status status) {
+        if (!closed) {
+            closed = true;
+            onClose(status.isOk());
+            call.finish(status, new Metadata());
+        }
+    }
+}
