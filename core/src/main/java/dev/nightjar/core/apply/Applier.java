@@ -137,11 +137,11 @@ public final class Applier {
     }
 
     private void apply(long index, ByteBuffer entry, Supplier<Reservation> reservations, Consumer<Result> results) {
-        int count = CommandCodec.takeEntryHeader(entry);
+        int count = CommandCodec.readEntryHeader(entry);
         kv.beginEntry();
         long startNanos = observer.nanoTime();
         for (int i = 0; i < count; i++) {
-            Command command = CommandCodec.takeCommand(entry);
+            Command command = CommandCodec.readCommand(entry);
             try {
                 Result result = dispatch(index, command, reservations.get());
                 long endNanos = observer.nanoTime();
@@ -242,7 +242,7 @@ public final class Applier {
         if (alarms.isRaised(AlarmType.NOSPACE)) {
             return new Result.Failed(ApiError.NO_SPACE);
         }
-        ApiError denied = permissions.checkPut(put.key(), put.lease(), put.previous());
+        ApiError denied = permissions.checkPut(put.key(), put.lease(), put.prevKv());
         return denied == null ? kv.put(put, reservation) : new Result.Failed(denied);
     }
 
@@ -279,7 +279,7 @@ public final class Applier {
             return new Result.Failed(ApiError.LEASE_EXISTS);
         }
         lessor.grant(command.id(), command.ttlSeconds(), command.millis());
-        counts.leaseGranted();
+        counts.recordLeaseGranted();
         return new Result.Leased(store.currentRevision(), command.ttlSeconds());
     }
 
@@ -302,7 +302,7 @@ public final class Applier {
             return new Result.Failed(ApiError.TOO_MANY_REQUESTS);
         }
         lessor.remove(lease);
-        counts.leaseRevoked();
+        counts.recordLeaseRevoked();
         return new Result.Leased(store.currentRevision(), 0);
     }
 

@@ -50,12 +50,12 @@ public enum AuthChange {
 
     private final int number;
     private final String label;
-    private final @Nullable Parser<? extends Message> requests;
+    private final @Nullable Parser<? extends Message> parser;
 
-    AuthChange(int number, String label, @Nullable Parser<? extends Message> requests) {
+    AuthChange(int number, String label, @Nullable Parser<? extends Message> parser) {
         this.number = number;
         this.label = label;
-        this.requests = requests;
+        this.parser = parser;
     }
 
     /** Returns the label used in metrics. */
@@ -64,11 +64,11 @@ public enum AuthChange {
     }
 
     /** Returns the parser of the client's request. A request that it rejects must not enter the log. */
-    public Parser<? extends Message> requests() {
-        if (requests == null) {
+    public Parser<? extends Message> parser() {
+        if (parser == null) {
             throw new IllegalStateException(this + " does not carry a client request");
         }
-        return requests;
+        return parser;
     }
 
     /** Returns the body of the command. */
@@ -88,7 +88,7 @@ public enum AuthChange {
 
     /** Decodes the request in a command body. */
     Message parse(byte[] body) throws InvalidProtocolBufferException {
-        return ProtoParser.parse(requests(), ByteBuffer.wrap(body, 1, body.length - 1));
+        return ProtoParser.parse(parser(), ByteBuffer.wrap(body, 1, body.length - 1));
     }
 
     /** Applies a command other than {@link #LOGIN}. Returns null on success. */

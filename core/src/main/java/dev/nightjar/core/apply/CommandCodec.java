@@ -57,7 +57,7 @@ public final class CommandCodec {
     /** Returns the origin of an entry without changing its position. */
     public static EntryOrigin originOf(ByteBuffer entry) {
         ByteBuffer in = entry.duplicate();
-        return takeFormat(in) == FORMAT ? new EntryOrigin(in.getLong(), in.getLong()) : EntryOrigin.NONE;
+        return readFormat(in) == FORMAT ? new EntryOrigin(in.getLong(), in.getLong()) : EntryOrigin.NONE;
     }
 
     /** Returns the encoded size of a command. */
@@ -86,14 +86,14 @@ public final class CommandCodec {
     }
 
     /** Reads the header of an entry and returns the number of commands. */
-    static int takeEntryHeader(ByteBuffer in) {
-        if (takeFormat(in) == FORMAT) {
+    static int readEntryHeader(ByteBuffer in) {
+        if (readFormat(in) == FORMAT) {
             in.position(in.position() + 2 * Long.BYTES);
         }
         return in.getInt();
     }
 
-    private static byte takeFormat(ByteBuffer in) {
+    private static byte readFormat(ByteBuffer in) {
         byte format = in.get();
         if (format != FORMAT && format != FORMAT_WITHOUT_ORIGIN) {
             throw new IllegalStateException(
@@ -104,15 +104,15 @@ public final class CommandCodec {
 
     record Command(CommandType type, Caller caller, byte[] body) {}
 
-    static Command takeCommand(ByteBuffer in) {
+    static Command readCommand(ByteBuffer in) {
         int first = in.get() & 0xff;
         CommandType type = CommandType.of(first & ~HAS_CALLER);
         Caller caller = Caller.ANONYMOUS;
         if ((first & HAS_CALLER) != 0) {
             long authRevision = in.getLong();
-            caller = new Caller(new String(takeBytes(in), StandardCharsets.UTF_8), authRevision);
+            caller = new Caller(new String(readBytes(in), StandardCharsets.UTF_8), authRevision);
         }
-        return new Command(type, caller, takeBytes(in));
+        return new Command(type, caller, readBytes(in));
     }
 
     /** Moves past the next command without copying it, and passes on its type and the position of its body. */
@@ -120,21 +120,21 @@ public final class CommandCodec {
         int first = in.get() & 0xff;
         if ((first & HAS_CALLER) != 0) {
             in.position(in.position() + Long.BYTES);
-            int nameLength = takeLength(in);
+            int nameLength = readLength(in);
             in.position(in.position() + nameLength);
         }
-        int length = takeLength(in);
+        int length = readLength(in);
         body.accept(CommandType.of(first & ~HAS_CALLER), in.position());
         in.position(in.position() + length);
     }
 
-    private static byte[] takeBytes(ByteBuffer in) {
-        byte[] bytes = new byte[takeLength(in)];
-        in.get(bytes);
-        return bytes;
+    private static byte[] readBytes(ByteBuffer in) {
+        byte[] encodedSize = new byte[readLength(in)];
+        in.get(encodedSize);
+        return encodedSize;
     }
 
-    private static int takeLength(ByteBuffer in) {
+    private static int readLength(ByteBuffer in) {
         int length = in.getInt();
         if (length < 0 || length > in.remaining()) {
             throw new IllegalStateException("invalid command length " + length);
@@ -152,9 +152,9 @@ public final class CommandCodec {
     public static void check(ByteBuffer entry) {
         ByteBuffer in = entry.duplicate();
         try {
-            int count = takeEntryHeader(in);
+            int count = readEntryHeader(in);
             for (int i = 0; i < count; i++) {
-                Command command = takeCommand(in);
+                Command command = readCommand(in);
                 try {
                     var _ = decode(command.type, command.body);
                 } catch (IOException | RuntimeException e) {
@@ -173,15 +173,15 @@ public final class CommandCodec {
         return switch (type) {
             case PUT -> {
                 PutCommand put = PutCommand.parse(body);
-                yield valid(put, put.check());
+                yield requireValid(put, put.check());
             }
             case DELETE_RANGE -> {
                 DeleteRangeRequest delete = ProtoParser.parse(DeleteRangeRequest.parser(), body);
-                yield valid(delete, RequestChecks.check(delete));
+                yield requireValid(delete, RequestChecks.check(delete));
             }
             case TXN -> {
                 TxnRequest txn = ProtoParser.parse(TxnRequest.parser(), body);
-                yield valid(txn, RequestChecks.check(txn, Integer.MAX_VALUE));
+                yield requireValid(txn, RequestChecks.check(txn, Integer.MAX_VALUE));
             }
             case COMPACTION -> ProtoParser.parse(CompactionRequest.parser(), body);
             case MEMBER_SET -> ProtoParser.parse(Member.parser(), body);
@@ -199,7 +199,7 @@ public final class CommandCodec {
         };
     }
 
-    private static Object valid(Object request, @Nullable ApiError error) {
+    private static Object requireValid(Object request, @Nullable ApiError error) {
         if (error != null) {
             throw new IllegalArgumentException(error.toString());
         }

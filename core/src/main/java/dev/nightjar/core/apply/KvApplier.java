@@ -97,7 +97,7 @@ final class KvApplier {
                 lease = put.ignoreLease() ? current.lease() : lease;
             }
             putKey(txn, put.key(), value, lease);
-            KvView previous = put.previous() ? txn.previous() : null;
+            KvView previous = put.prevKv() ? txn.previous() : null;
             if (previous == null) {
                 return new Result.Put(txn.revision(), null);
             }
@@ -158,7 +158,7 @@ final class KvApplier {
                 }
                 txn.deleteExisting(key);
                 lessor.moved(key, lease.id(), 0);
-                counts.delete();
+                counts.recordDelete();
             }
             return true;
         } finally {
@@ -173,7 +173,7 @@ final class KvApplier {
     private void putKey(WriteTxn txn, byte[] key, ByteBuffer value, long lease) {
         txn.put(key, value, lease);
         lessor.moved(key, txn.previousLease(), lease);
-        counts.put(key.length + (long) value.remaining());
+        counts.recordPut(key.length + (long) value.remaining());
     }
 
     private DeleteResult deleteKeys(WriteTxn txn, byte[] key, byte[] end) {
@@ -181,7 +181,7 @@ final class KvApplier {
         if (deleted.hadLeases()) {
             deleted.forEach(kv -> lessor.moved(kv.key(), kv.lease(), 0));
         }
-        counts.delete();
+        counts.recordDelete();
         return deleted;
     }
 
@@ -246,7 +246,7 @@ final class KvApplier {
             TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
             List<RequestOp> ops = succeeded ? request.getSuccessList() : request.getFailureList();
             if (ops.size() > 1) {
-                counts.txn();
+                counts.recordTxn();
             }
             for (RequestOp op : ops) {
                 response.addResponses(executeOp(op));

@@ -23,7 +23,7 @@ public final class LeaseTimestamps {
     public LeaseTimestamps(ByteBuffer entry) {
         this.entry = entry.slice();
         ByteBuffer in = entry.slice();
-        for (int count = CommandCodec.takeEntryHeader(in); count > 0; count--) {
+        for (int count = CommandCodec.readEntryHeader(in); count > 0; count--) {
             CommandCodec.skipCommand(in, this::add);
         }
     }
@@ -43,16 +43,16 @@ public final class LeaseTimestamps {
     /**
      * Returns a copy of the entry in which grants, renewals and clock commands have the given timestamp.
      *
-     * @param decidedHere whether this leader has decided the entry's expiries. Members of earlier versions forward those
-     *     of their own last term; these get a timestamp that no lease has, so they have no effect.
+     * @param proposedByThisLeader whether this leader has decided the entry's expiries. Members of earlier versions
+     *     forward those of their own last term; these get a timestamp that no lease has, so they have no effect.
      */
-    public ByteBuffer stamp(long millis, boolean decidedHere) {
+    public ByteBuffer stamp(long millis, boolean proposedByThisLeader) {
         ByteBuffer copy =
                 ByteBuffer.allocate(entry.remaining()).put(entry.duplicate()).flip();
         for (Field field : fields) {
             if (field.type() != CommandType.LEASE_EXPIRE) {
                 copy.putLong(field.position(), millis);
-            } else if (!decidedHere) {
+            } else if (!proposedByThisLeader) {
                 copy.putLong(field.position(), Lessor.NO_TIME);
             }
         }

@@ -16,9 +16,9 @@ import org.jspecify.annotations.Nullable;
  * The body of a membership change command.
  *
  * @param member the ID, and the other fields that the kind of change needs
- * @param mostLearners the learner limit; it is logged so that members with different settings decide alike
+ * @param maxLearners the learner limit; it is logged so that members with different settings decide alike
  */
-public record MemberChange(Kind kind, Member member, long mostLearners) {
+public record MemberChange(Kind kind, Member member, long maxLearners) {
     private static final int HEADER_BYTES = 1 + Long.BYTES;
 
     /** The numbers are part of the log format; they start at 1 and follow declaration order. */
@@ -50,7 +50,7 @@ public record MemberChange(Kind kind, Member member, long mostLearners) {
     public byte[] encode() {
         return ByteBuffer.allocate(HEADER_BYTES + member.getSerializedSize())
                 .put((byte) kind.number)
-                .putLong(mostLearners)
+                .putLong(maxLearners)
                 .put(member.toByteArray())
                 .array();
     }
@@ -58,15 +58,15 @@ public record MemberChange(Kind kind, Member member, long mostLearners) {
     static MemberChange decode(byte[] body) throws InvalidProtocolBufferException {
         ByteBuffer in = ByteBuffer.wrap(body);
         Kind kind = Kind.of(in.get());
-        long mostLearners = in.getLong();
-        return new MemberChange(kind, ProtoParser.parse(Member.parser(), in), mostLearners);
+        long maxLearners = in.getLong();
+        return new MemberChange(kind, ProtoParser.parse(Member.parser(), in), maxLearners);
     }
 
     /** Applies the change. Returns null on success. */
     @Nullable
     ApiError applyTo(MemberRegistry members) {
         return switch (kind) {
-            case ADD -> members.add(member, mostLearners);
+            case ADD -> members.add(member, maxLearners);
             case REMOVE -> members.remove(member.getID());
             case UPDATE -> members.update(member.getID(), member.getPeerURLsList());
             case PROMOTE -> members.promote(member.getID());

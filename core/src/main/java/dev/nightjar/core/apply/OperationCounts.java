@@ -21,27 +21,27 @@ public final class OperationCounts {
     }
 
     /** Counts a put with the given size of key and value. */
-    void put(long bytes) {
+    void recordPut(long bytes) {
         puts.increment();
         putBytes.add(bytes);
     }
 
     /** Counts a delete operation, however many keys it covers. */
-    void delete() {
+    void recordDelete() {
         deletes.increment();
     }
 
     /** Counts a transaction with more than one operation. */
-    void txn() {
+    void recordTxn() {
         txns.increment();
     }
 
-    void leaseGranted() {
+    void recordLeaseGranted() {
         leasesGranted.increment();
     }
 
     /** Counts a revoked or expired lease. */
-    void leaseRevoked() {
+    void recordLeaseRevoked() {
         leasesRevoked.increment();
     }
 

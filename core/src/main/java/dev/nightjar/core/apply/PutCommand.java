@@ -22,7 +22,7 @@ public record PutCommand(
         byte[] key,
         ByteBuffer value,
         long lease,
-        boolean previous,
+        boolean prevKv,
         boolean ignoreValue,
         boolean ignoreLease,
         boolean hasUnknownFields) {
@@ -34,7 +34,7 @@ public record PutCommand(
         byte[] key = NO_BYTES;
         ByteBuffer value = ByteBuffer.wrap(NO_BYTES);
         long lease = 0;
-        boolean previous = false;
+        boolean prevKv = false;
         boolean ignoreValue = false;
         boolean ignoreLease = false;
         boolean hasUnknownFields = false;
@@ -43,7 +43,7 @@ public record PutCommand(
                 case 0x0a -> key = in.readByteArray();
                 case 0x12 -> value = slice(request, in);
                 case 0x18 -> lease = in.readInt64();
-                case 0x20 -> previous = in.readBool();
+                case 0x20 -> prevKv = in.readBool();
                 case 0x28 -> ignoreValue = in.readBool();
                 case 0x30 -> ignoreLease = in.readBool();
                 default -> {
@@ -52,7 +52,7 @@ public record PutCommand(
                 }
             }
         }
-        return new PutCommand(key, value, lease, previous, ignoreValue, ignoreLease, hasUnknownFields);
+        return new PutCommand(key, value, lease, prevKv, ignoreValue, ignoreLease, hasUnknownFields);
     }
 
     private static void skip(CodedInputStream in, int tag) throws IOException {

@@ -179,28 +179,28 @@ public final class RequestChecks {
 
     /** Returns the changes of a branch, or null if it changes a key twice. */
     private static @Nullable Changes collect(List<RequestOp> ops) {
-        Changes all = new Changes();
+        Changes branch = new Changes();
         for (RequestOp op : ops) {
-            Changes one = new Changes();
+            Changes changes = new Changes();
             if (op.hasRequestPut()) {
-                one.puts.add(op.getRequestPut().getKey().toByteArray());
+                changes.puts.add(op.getRequestPut().getKey().toByteArray());
             } else if (op.hasRequestDeleteRange()) {
                 DeleteRangeRequest delete = op.getRequestDeleteRange();
-                one.delete(RangeQueries.all(delete.getKey(), delete.getRangeEnd()));
+                changes.delete(RangeQueries.all(delete.getKey(), delete.getRangeEnd()));
             } else if (op.hasRequestTxn()) {
                 Changes success = collect(op.getRequestTxn().getSuccessList());
                 Changes failure = collect(op.getRequestTxn().getFailureList());
                 if (success == null || failure == null) {
                     return null;
                 }
-                one = success.union(failure);
+                changes = success.union(failure);
             }
-            if (all.clashes(one)) {
+            if (branch.conflictsWith(changes)) {
                 return null;
             }
-            all = all.union(one);
+            branch = branch.union(changes);
         }
-        return all;
+        return branch;
     }
 
     /** The keys that a list of operations puts and the ranges that it deletes. */
@@ -219,9 +219,9 @@ public final class RequestChecks {
         }
 
         /** Symmetric. Iterates over the smaller side only, as does {@link #union}, to avoid quadratic time. */
-        boolean clashes(Changes other) {
+        boolean conflictsWith(Changes other) {
             if (other.size() > size()) {
-                return other.clashes(this);
+                return other.conflictsWith(this);
             }
             return other.puts.stream().anyMatch(key -> puts.contains(key) || deleted.touches(RangeQuery.of(key)))
                     || other.deletes.stream().anyMatch(this::putsKeyIn);
@@ -242,8 +242,8 @@ public final class RequestChecks {
                 return puts.contains(range.key());
             }
             byte[] first = puts.ceiling(range.key());
-            boolean toTheEnd = range.end().length == 1 && range.end()[0] == 0;
-            return first != null && (toTheEnd || Arrays.compareUnsigned(first, range.end()) < 0);
+            boolean unbounded = range.end().length == 1 && range.end()[0] == 0;
+            return first != null && (unbounded || Arrays.compareUnsigned(first, range.end()) < 0);
         }
     }
 }

@@ -30,11 +30,11 @@ import java.util.Set;
  */
 public final class RequestText {
     /** Approximate length at which the text is truncated. */
-    static final int MOST_TEXT = 2048;
+    static final int MAX_LENGTH = 2048;
 
-    private static final String VALUE = "value";
+    private static final String VALUE_FIELD = "value";
 
-    private static final Set<String> SECRETS = Set.of("password", "hashedPassword", "token");
+    private static final Set<String> SECRET_FIELDS = Set.of("password", "hashedPassword", "token");
 
     private final Parser<? extends Message> parser;
     private final byte[] request;
@@ -82,9 +82,9 @@ public final class RequestText {
     private static void appendFields(StringBuilder out, Message message) {
         for (Map.Entry<FieldDescriptor, Object> field : message.getAllFields().entrySet()) {
             Collection<?> values =
-                    field.getValue() instanceof Collection<?> several ? several : List.of(field.getValue());
+                    field.getValue() instanceof Collection<?> repeated ? repeated : List.of(field.getValue());
             for (Object value : values) {
-                if (out.length() > MOST_TEXT) {
+                if (out.length() > MAX_LENGTH) {
                     out.append(out.charAt(out.length() - 1) == '…' ? "" : "…");
                     return;
                 }
@@ -95,13 +95,13 @@ public final class RequestText {
 
     private static void appendField(StringBuilder out, FieldDescriptor field, Object value) {
         String name = field.getName();
-        if (SECRETS.contains(name)) {
+        if (SECRET_FIELDS.contains(name)) {
             return;
         }
         if (!out.isEmpty() && out.charAt(out.length() - 1) != '{') {
             out.append(' ');
         }
-        if (value instanceof ByteString bytes && name.equals(VALUE)) {
+        if (value instanceof ByteString bytes && name.equals(VALUE_FIELD)) {
             out.append("value_size:").append(bytes.size());
             return;
         }
@@ -125,21 +125,21 @@ public final class RequestText {
 
     /** Escapes non-printable bytes as {@code \x00}. */
     private static void appendQuoted(StringBuilder out, ByteString bytes) {
-        boolean whole = bytes.size() <= MOST_TEXT;
-        ByteString shown = whole ? bytes : bytes.substring(0, MOST_TEXT);
+        boolean complete = bytes.size() <= MAX_LENGTH;
+        ByteString shown = complete ? bytes : bytes.substring(0, MAX_LENGTH);
         String text = shown.isValidUtf8() ? shown.toStringUtf8() : shown.toString(StandardCharsets.ISO_8859_1);
-        boolean readable = shown.isValidUtf8();
+        boolean utf8 = shown.isValidUtf8();
         out.append('"');
         for (int i = 0; i < text.length(); i++) {
             char c = text.charAt(i);
             if (c == '"' || c == '\\') {
                 out.append('\\').append(c);
-            } else if (c < ' ' || c == 0x7f || (c > 0x7f && !readable)) {
+            } else if (c < ' ' || c == 0x7f || (c > 0x7f && !utf8)) {
                 out.append(c < 16 ? "\\x0" : "\\x").append(Integer.toHexString(c));
             } else {
                 out.append(c);
             }
         }
-        out.append(whole ? "\"" : "…\"");
+        out.append(complete ? "\"" : "…\"");
     }
 }

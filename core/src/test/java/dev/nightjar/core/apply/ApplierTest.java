@@ -39,11 +39,11 @@ final class ApplierTest {
     @TempDir
     Path directory;
 
-    private AppliedStore state;
+    private TestStateMachine state;
 
     @BeforeEach
     void open() throws IOException {
-        state = new AppliedStore(directory);
+        state = new TestStateMachine(directory);
     }
 
     @AfterEach
@@ -180,12 +180,12 @@ final class ApplierTest {
         state.apply(CommandType.MEMBER_SET, member);
         alarm(AlarmRequest.AlarmAction.ACTIVATE);
         state.close();
-        state = new AppliedStore(directory);
+        state = new TestStateMachine(directory);
         assertThat(state.members.all()).containsExactly(member);
         assertThat(state.alarms.isRaised(AlarmType.NOSPACE)).isTrue();
         alarm(AlarmRequest.AlarmAction.DEACTIVATE);
         state.close();
-        state = new AppliedStore(directory);
+        state = new TestStateMachine(directory);
         assertThat(state.alarms.all()).isEmpty();
     }
 
@@ -265,7 +265,7 @@ final class ApplierTest {
                         op(range("a", "").setRevision(2)),
                         op(range("a", "\0").setRevision(3))));
         state.commit();
-        TxnResponse response = Answers.txn(result);
+        TxnResponse response = Responses.txn(result);
         assertThat(response.getResponses(1).getResponseRange().getKvs(0).getValue())
                 .isEqualTo(b("1"));
         assertThat(response.getResponses(2).getResponseRange().getKvsList())
@@ -288,23 +288,23 @@ final class ApplierTest {
         CommandCodec.putEntryHeader(entry, origin, 3);
         entry.flip();
         assertThat(CommandCodec.originOf(entry)).isEqualTo(origin);
-        assertThat(CommandCodec.takeEntryHeader(entry)).isEqualTo(3);
+        assertThat(CommandCodec.readEntryHeader(entry)).isEqualTo(3);
         assertThat(entry.hasRemaining()).isFalse();
         ByteBuffer old = ByteBuffer.wrap(new byte[] {1, 0, 0, 0, 4});
         assertThat(CommandCodec.originOf(old)).isEqualTo(EntryOrigin.NONE);
-        assertThat(CommandCodec.takeEntryHeader(old)).isEqualTo(4);
+        assertThat(CommandCodec.readEntryHeader(old)).isEqualTo(4);
     }
 
     @Test
     void unknown_format_or_type_and_invalid_length_are_fatal() {
-        assertThatThrownBy(() -> CommandCodec.takeEntryHeader(ByteBuffer.wrap(new byte[] {9, 0, 0, 0, 0})))
+        assertThatThrownBy(() -> CommandCodec.readEntryHeader(ByteBuffer.wrap(new byte[] {9, 0, 0, 0, 0})))
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessageContaining("format 9");
         assertThatThrownBy(() -> CommandType.of(99))
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessageContaining("type 99");
         ByteBuffer tooLong = ByteBuffer.allocate(8).put((byte) 1).putInt(100).flip();
-        assertThatThrownBy(() -> CommandCodec.takeCommand(tooLong))
+        assertThatThrownBy(() -> CommandCodec.readCommand(tooLong))
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessageContaining("length 100");
     }

@@ -41,11 +41,11 @@ import org.junit.jupiter.api.io.TempDir;
 final class ApplyCostTest {
     private static final int MB = 1 << 20;
 
-    private AppliedStore state;
+    private TestStateMachine state;
 
     @BeforeEach
     void open(@TempDir Path directory) throws IOException {
-        state = new AppliedStore(directory);
+        state = new TestStateMachine(directory);
         var _ = state.apply(CommandType.PUT, put("large", "v".repeat(MB)).build());
     }
 

@@ -32,19 +32,19 @@ final class DeferredReadModelTest {
     private static final int KEYS = 8;
 
     @TempDir
-    Path atOnce;
+    Path immediateDirectory;
 
     @TempDir
-    Path later;
+    Path deferredDirectory;
 
     private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
     private final Random random = new Random(seed);
 
     @Test
     void deferred_responses_equal_immediate_ones() throws IOException {
-        try (AppliedStore copying = new AppliedStore(atOnce);
-                AppliedStore deferring =
-                        new AppliedStore(later, KvApplier.MAX_ENTRY_GROWTH_BYTES, new ResponseBudget(0))) {
+        try (TestStateMachine copying = new TestStateMachine(immediateDirectory);
+                TestStateMachine deferring = new TestStateMachine(
+                        deferredDirectory, KvApplier.MAX_ENTRY_GROWTH_BYTES, new ResponseBudget(0))) {
             int deferred = 0;
             for (int i = 0; i < TRANSACTIONS; i++) {
                 TxnRequest request =
@@ -54,7 +54,7 @@ final class DeferredReadModelTest {
                 }
                 Result expected = copying.apply(CommandType.TXN, request);
                 Result result = deferring.apply(CommandType.TXN, request);
-                copying.answers.release(expected.heldBytes());
+                copying.budget.release(expected.heldBytes());
                 if (expected instanceof Result.Failed) {
                     assertThat(result).isEqualTo(expected);
                     continue;
@@ -64,9 +64,9 @@ final class DeferredReadModelTest {
                 String between = key();
                 copying.apply(CommandType.PUT, put(between, "between").build());
                 deferring.apply(CommandType.PUT, put(between, "between").build());
-                assertThat(Answers.txn(result))
+                assertThat(Responses.txn(result))
                         .as("%s then put %s", request, between)
-                        .isEqualTo(Answers.txn(expected));
+                        .isEqualTo(Responses.txn(expected));
             }
             assertThat(deferred).isGreaterThan(TRANSACTIONS / 10);
         } catch (AssertionError e) {

@@ -19,11 +19,11 @@ import org.junit.jupiter.api.Test;
 
 final class DuplicateKeysTest {
 
-    private static void refused(TxnRequest request) {
+    private static void assertRejected(TxnRequest request) {
         assertThat(RequestChecks.checkDuplicateKeys(request)).isEqualTo(ApiError.DUPLICATE_KEY);
     }
 
-    private static void accepted(TxnRequest request) {
+    private static void assertAccepted(TxnRequest request) {
         assertThat(RequestChecks.checkDuplicateKeys(request)).isNull();
     }
 
@@ -37,59 +37,59 @@ final class DuplicateKeysTest {
 
     @Test
     void two_puts_of_one_key_conflict() {
-        refused(txn(putOp("a"), putOp("a")));
-        accepted(txn(putOp("a"), putOp("b")));
+        assertRejected(txn(putOp("a"), putOp("a")));
+        assertAccepted(txn(putOp("a"), putOp("b")));
     }
 
     @Test
     void put_conflicts_with_a_covering_delete_in_either_order() {
-        refused(txn(putOp("a"), deleteOp("a", "")));
-        refused(txn(deleteOp("a", ""), putOp("a")));
-        refused(txn(putOp("z"), deleteOp("a", "\0")));
-        refused(txn(deleteOp("a", "\0"), putOp("z")));
-        refused(txn(putOp("b"), deleteOp("a", "c")));
-        accepted(txn(putOp("c"), deleteOp("a", "c")));
-        accepted(txn(putOp("a"), deleteOp("b", "\0")));
+        assertRejected(txn(putOp("a"), deleteOp("a", "")));
+        assertRejected(txn(deleteOp("a", ""), putOp("a")));
+        assertRejected(txn(putOp("z"), deleteOp("a", "\0")));
+        assertRejected(txn(deleteOp("a", "\0"), putOp("z")));
+        assertRejected(txn(putOp("b"), deleteOp("a", "c")));
+        assertAccepted(txn(putOp("c"), deleteOp("a", "c")));
+        assertAccepted(txn(putOp("a"), deleteOp("b", "\0")));
     }
 
     @Test
     void failure_branch_is_checked_separately() {
-        refused(txn(List.of(), List.of(putOp("a"), putOp("a"))));
-        accepted(txn(List.of(putOp("a")), List.of(putOp("a"))));
+        assertRejected(txn(List.of(), List.of(putOp("a"), putOp("a"))));
+        assertAccepted(txn(List.of(putOp("a")), List.of(putOp("a"))));
     }
 
     @Test
     void nested_puts_conflict_with_the_enclosing_transaction() {
-        refused(txn(putOp("a"), then(putOp("a"))));
-        refused(txn(then(putOp("a")), putOp("a")));
-        refused(txn(putOp("a"), orElse(putOp("a"))));
-        refused(txn(deleteOp("a", ""), then(putOp("a"))));
-        refused(txn(then(putOp("a")), deleteOp("a", "")));
+        assertRejected(txn(putOp("a"), then(putOp("a"))));
+        assertRejected(txn(then(putOp("a")), putOp("a")));
+        assertRejected(txn(putOp("a"), orElse(putOp("a"))));
+        assertRejected(txn(deleteOp("a", ""), then(putOp("a"))));
+        assertRejected(txn(then(putOp("a")), deleteOp("a", "")));
     }
 
     @Test
     void nested_deletes_conflict_with_puts_of_the_enclosing_transaction() {
-        refused(txn(then(deleteOp("a", "c")), putOp("b")));
-        refused(txn(putOp("b"), then(deleteOp("a", "c"))));
+        assertRejected(txn(then(deleteOp("a", "c")), putOp("b")));
+        assertRejected(txn(putOp("b"), then(deleteOp("a", "c"))));
     }
 
     @Test
     void sibling_transactions_cannot_change_the_same_key() {
-        refused(txn(then(putOp("a")), then(putOp("a"))));
-        refused(txn(then(deleteOp("a", "")), then(putOp("a"))));
-        refused(txn(then(putOp("a")), then(deleteOp("a", ""))));
+        assertRejected(txn(then(putOp("a")), then(putOp("a"))));
+        assertRejected(txn(then(deleteOp("a", "")), then(putOp("a"))));
+        assertRejected(txn(then(putOp("a")), then(deleteOp("a", ""))));
     }
 
     @Test
     void branches_of_one_nested_transaction_do_not_conflict() {
-        accepted(txn(nested(List.of(putOp("a")), List.of(putOp("a")))));
-        accepted(txn(nested(List.of(putOp("a")), List.of(deleteOp("a", "")))));
+        assertAccepted(txn(nested(List.of(putOp("a")), List.of(putOp("a")))));
+        assertAccepted(txn(nested(List.of(putOp("a")), List.of(deleteOp("a", "")))));
     }
 
     @Test
     void overlapping_deletes_and_reads_do_not_conflict() {
-        accepted(txn(deleteOp("a", "c"), deleteOp("b", "d"), deleteOp("a", "c")));
-        accepted(txn(putOp("a"), rangeOp("a", ""), rangeOp("a", "\0")));
+        assertAccepted(txn(deleteOp("a", "c"), deleteOp("b", "d"), deleteOp("a", "c")));
+        assertAccepted(txn(putOp("a"), rangeOp("a", ""), rangeOp("a", "\0")));
     }
 
     @Test
@@ -98,7 +98,7 @@ final class DuplicateKeysTest {
         for (int level = 0; level < 10; level++) {
             deep = txn(nested(deep));
         }
-        accepted(deep);
-        refused(deep.toBuilder().addSuccess(putOp("k")).build());
+        assertAccepted(deep);
+        assertRejected(deep.toBuilder().addSuccess(putOp("k")).build());
     }
 }

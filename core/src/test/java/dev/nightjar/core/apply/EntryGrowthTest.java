@@ -31,12 +31,12 @@ final class EntryGrowthTest {
     @TempDir
     Path directory;
 
-    private AppliedStore state;
+    private TestStateMachine state;
 
     /** Puts three keys, at revisions 2 to 4. The limit lets one entry rewrite or delete two of them. */
     @BeforeEach
     void open() throws IOException {
-        state = new AppliedStore(directory, 2 * VALUE_BYTES + 50);
+        state = new TestStateMachine(directory, 2 * VALUE_BYTES + 50);
         for (String key : List.of("a", "b", "c")) {
             state.apply(CommandType.PUT, put(key, "v".repeat(VALUE_BYTES)).build());
         }
@@ -72,7 +72,7 @@ final class EntryGrowthTest {
         assertThat(state.apply(CommandType.DELETE_RANGE, deleteAll()))
                 .isEqualTo(new Result.Deleted(6, 2, List.of(), 0));
         state.close();
-        state = new AppliedStore(directory);
+        state = new TestStateMachine(directory);
         assertThat(state.store.keyCount()).isZero();
     }
 
@@ -90,7 +90,7 @@ final class EntryGrowthTest {
                         CommandType.TXN,
                         TxnRequest.newBuilder().addSuccess(op(deleteAll())).build()))
                 .isEqualTo(TOO_LARGE);
-        TxnRequest mixed = keepAll("a").toBuilder()
+        TxnRequest mixed = touchAll("a").toBuilder()
                 .addSuccess(op(delete("b")))
                 .addSuccess(nested(
                         TxnRequest.newBuilder().addSuccess(op(delete("c"))).build()))
@@ -99,7 +99,7 @@ final class EntryGrowthTest {
         assertThat(state.store.publishedRevision()).isEqualTo(4);
         assertThat(state.apply(
                         CommandType.TXN,
-                        keepAll("a").toBuilder().addSuccess(op(delete("b"))).build()))
+                        touchAll("a").toBuilder().addSuccess(op(delete("b"))).build()))
                 .isInstanceOf(Result.Txn.class);
     }
 
@@ -117,18 +117,18 @@ final class EntryGrowthTest {
         state.commit();
     }
 
-    private static PutRequest keep(String key) {
-        return keeping(key).build();
+    private static PutRequest touch(String key) {
+        return touchBuilder(key).build();
     }
 
-    private static PutRequest.Builder keeping(String key) {
+    private static PutRequest.Builder touchBuilder(String key) {
         return put(key, "").setIgnoreValue(true);
     }
 
-    private static TxnRequest keepAll(String... keys) {
+    private static TxnRequest touchAll(String... keys) {
         TxnRequest.Builder txn = TxnRequest.newBuilder();
         for (String key : keys) {
-            txn.addSuccess(Requests.op(keeping(key)));
+            txn.addSuccess(Requests.op(touchBuilder(key)));
         }
         return txn.build();
     }
@@ -143,7 +143,7 @@ final class EntryGrowthTest {
 
     @Test
     void puts_with_ignore_value_share_the_limit() {
-        assertThat(state.applyTogether(CommandType.PUT, keep("a"), keep("b"), keep("c")))
+        assertThat(state.applyTogether(CommandType.PUT, touch("a"), touch("b"), touch("c")))
                 .containsExactly(new Result.Put(5, null), new Result.Put(6, null), TOO_LARGE);
         assertThat(version("c")).isEqualTo(1);
         assertThat(state.store.publishedRevision()).isEqualTo(6);
@@ -153,8 +153,8 @@ final class EntryGrowthTest {
     void put_with_a_value_is_not_charged() {
         assertThat(state.applyTogether(
                         CommandType.PUT,
-                        keep("a"),
-                        keep("b"),
+                        touch("a"),
+                        touch("b"),
                         put("c", "w".repeat(VALUE_BYTES)).build(),
                         put("c", "w".repeat(VALUE_BYTES)).setIgnoreLease(true).build()))
                 .doesNotContain(TOO_LARGE);
@@ -163,7 +163,7 @@ final class EntryGrowthTest {
     @Test
     void limit_resets_for_each_entry() {
         for (int i = 0; i < 10; i++) {
-            assertThat(state.applyTogether(CommandType.PUT, keep("a"), keep("b")))
+            assertThat(state.applyTogether(CommandType.PUT, touch("a"), touch("b")))
                     .doesNotContain(TOO_LARGE);
         }
         assertThat(version("a")).isEqualTo(11);
@@ -171,16 +171,16 @@ final class EntryGrowthTest {
 
     @Test
     void transaction_over_the_limit_changes_nothing() {
-        assertThat(state.apply(CommandType.TXN, keepAll("a", "b", "c"))).isEqualTo(TOO_LARGE);
+        assertThat(state.apply(CommandType.TXN, touchAll("a", "b", "c"))).isEqualTo(TOO_LARGE);
         assertThat(state.store.publishedRevision()).isEqualTo(4);
-        assertThat(state.apply(CommandType.TXN, keepAll("a", "b"))).isInstanceOf(Result.Txn.class);
+        assertThat(state.apply(CommandType.TXN, touchAll("a", "b"))).isInstanceOf(Result.Txn.class);
         assertThat(state.store.publishedRevision()).isEqualTo(5);
     }
 
     @Test
     void nested_transactions_are_charged() {
         TxnRequest request =
-                keepAll("a", "b").toBuilder().addSuccess(nested(keepAll("c"))).build();
+                touchAll("a", "b").toBuilder().addSuccess(nested(touchAll("c"))).build();
         assertThat(state.apply(CommandType.TXN, request)).isEqualTo(TOO_LARGE);
         assertThat(state.store.publishedRevision()).isEqualTo(4);
     }
@@ -188,7 +188,7 @@ final class EntryGrowthTest {
     @Test
     void rejected_transaction_is_not_charged() {
         List<Result> results =
-                state.applyTogether(CommandType.TXN, keepAll("a", "b", "c"), keepAll("a", "b"), keepAll("c"));
+                state.applyTogether(CommandType.TXN, touchAll("a", "b", "c"), touchAll("a", "b"), touchAll("c"));
         assertThat(results.get(0)).isEqualTo(TOO_LARGE);
         assertThat(results.get(1)).isInstanceOf(Result.Txn.class);
         assertThat(results.get(2)).isEqualTo(TOO_LARGE);

@@ -29,16 +29,16 @@ import org.junit.jupiter.api.io.TempDir;
 
 class LeaseTest {
     /** Enough leases that saving them takes several steps. */
-    private static final int MANY = 100_000;
+    private static final int LEASE_COUNT = 100_000;
 
     @TempDir
     Path directory;
 
-    private AppliedStore state;
+    private TestStateMachine state;
 
     @BeforeEach
     void open() throws IOException {
-        state = new AppliedStore(directory);
+        state = new TestStateMachine(directory);
     }
 
     @AfterEach
@@ -142,17 +142,17 @@ class LeaseTest {
     @Test
     void lease_with_too_many_keys_is_revoked_over_several_entries() throws IOException {
         state.close();
-        state = new AppliedStore(directory, 200);
+        state = new TestStateMachine(directory, 200);
         var _ = grant(1, 0);
         for (int i = 0; i < 6; i++) {
             var _ = put("key" + i, 1);
         }
-        int tries = 1;
+        int attempts = 1;
         while (revoke(1) instanceof Result.Failed(ApiError error)) {
             assertThat(error).isEqualTo(ApiError.TOO_MANY_REQUESTS);
-            tries++;
+            attempts++;
         }
-        assertThat(tries).isGreaterThan(1);
+        assertThat(attempts).isGreaterThan(1);
         assertThat(state.store.keyCount()).isZero();
         assertThat(state.lessor.find(1)).isNull();
     }
@@ -165,7 +165,7 @@ class LeaseTest {
         var _ = put("free", 0);
         var _ = state.apply(CommandType.LEASE_CLOCK, new LeaseCommand(0, 0, 6000));
         state.close();
-        state = new AppliedStore(directory);
+        state = new TestStateMachine(directory);
         assertThat(keys(1)).containsExactly("a", "b");
         state.lessor.lead(1, () -> 0);
         Lease lease = Objects.requireNonNull(state.lessor.find(1));
@@ -181,7 +181,7 @@ class LeaseTest {
         var _ = state.apply(CommandType.LEASE_RENEW, new LeaseCommand(2, 0, 8000));
         var _ = revoke(2);
         state.close();
-        state = new AppliedStore(directory);
+        state = new TestStateMachine(directory);
         state.lessor.lead(1, () -> 0);
         Lease lease = Objects.requireNonNull(state.lessor.find(1));
         assertThat(state.lessor.remainingMillis(lease)).isEqualTo(4000);
@@ -207,21 +207,21 @@ class LeaseTest {
 
     @Test
     void leases_changed_during_an_index_snapshot_survive_a_restart() throws IOException {
-        for (int id = 1; id <= MANY; id++) {
+        for (int id = 1; id <= LEASE_COUNT; id++) {
             var _ = state.applyWithoutCommit(CommandType.LEASE_GRANT, new LeaseCommand(id, 10, id));
         }
         state.commit();
         for (int id = 1; state.store.compaction().imageStep(); id += 1000) {
             var _ = revoke(id);
-            var _ = revoke(MANY - id);
-            var _ = grant(MANY + id, 5);
-            var _ = state.apply(CommandType.LEASE_RENEW, new LeaseCommand(id + 1, 0, MANY + id));
-            var _ = state.apply(CommandType.LEASE_RENEW, new LeaseCommand(MANY - id - 1, 0, MANY + id));
+            var _ = revoke(LEASE_COUNT - id);
+            var _ = grant(LEASE_COUNT + id, 5);
+            var _ = state.apply(CommandType.LEASE_RENEW, new LeaseCommand(id + 1, 0, LEASE_COUNT + id));
+            var _ = state.apply(CommandType.LEASE_RENEW, new LeaseCommand(LEASE_COUNT - id - 1, 0, LEASE_COUNT + id));
         }
         Map<Long, Long> before = recorded();
         assertThat(before).doesNotContainKey(1L);
         state.close();
-        state = new AppliedStore(directory);
+        state = new TestStateMachine(directory);
         assertThat(recorded()).isEqualTo(before);
     }
 

@@ -76,7 +76,7 @@ class LeaseTimeTest {
         /** Entries that are appended but not applied. */
         private final ArrayDeque<Runnable> log = new ArrayDeque<>();
 
-        private AppliedStore state;
+        private TestStateMachine state;
         private long nowMillis;
         private long stalledUntilMillis;
         private long term = 1;
@@ -87,7 +87,7 @@ class LeaseTimeTest {
             this.random = new SplittableRandom(seed);
             this.path = path;
             this.stalls = stalls;
-            this.state = new AppliedStore(path);
+            this.state = new TestStateMachine(path);
         }
 
         int run() throws IOException {
@@ -127,7 +127,7 @@ class LeaseTimeTest {
                     }
                     log.clear();
                     state.close();
-                    state = new AppliedStore(path);
+                    state = new TestStateMachine(path);
                     term++;
                     changes++;
                     lead();
@@ -207,11 +207,11 @@ class LeaseTimeTest {
 
         private void expire() {
             for (Lessor.Expiry expiry : state.lessor.takeExpired(Integer.MAX_VALUE)) {
-                log.add(() -> end(expiry));
+                log.add(() -> applyExpiry(expiry));
             }
         }
 
-        private void end(Lessor.Expiry expiry) {
+        private void applyExpiry(Lessor.Expiry expiry) {
             long id = expiry.lease().id();
             LeaseCommand command = new LeaseCommand(id, 0, expiry.recordedMillis());
             if (state.apply(CommandType.LEASE_EXPIRE, command) instanceof Result.Failed) {

@@ -30,11 +30,11 @@ final class MemberChangeTest {
     @TempDir
     Path directory;
 
-    private AppliedStore state;
+    private TestStateMachine state;
 
     @BeforeEach
     void open() throws IOException {
-        state = new AppliedStore(directory);
+        state = new TestStateMachine(directory);
         state.apply(CommandType.MEMBER_SET, FIRST);
     }
 
@@ -73,7 +73,7 @@ final class MemberChangeTest {
         return change(MemberChange.Kind.PROMOTE, member);
     }
 
-    private static Result now(Member... members) {
+    private static Result members(Member... members) {
         return new Result.MembersChanged(List.of(members));
     }
 
@@ -83,8 +83,8 @@ final class MemberChangeTest {
 
     @Test
     void members_are_sorted_by_id() {
-        assertThat(add(LEARNER)).isEqualTo(now(LEARNER, FIRST));
-        assertThat(add(VOTER)).isEqualTo(now(VOTER, LEARNER, FIRST));
+        assertThat(add(LEARNER)).isEqualTo(members(LEARNER, FIRST));
+        assertThat(add(VOTER)).isEqualTo(members(VOTER, LEARNER, FIRST));
     }
 
     @Test
@@ -93,7 +93,7 @@ final class MemberChangeTest {
         assertThat(add(VOTER)).isEqualTo(failed(ApiError.MEMBER_EXISTS));
         assertThat(add(member(9, "http://h:2", false))).isEqualTo(failed(ApiError.PEER_URL_EXISTS));
         assertThat(update(FIRST, "http://h:2")).isEqualTo(failed(ApiError.PEER_URL_EXISTS));
-        assertThat(update(VOTER, "http://h:2")).isEqualTo(now(VOTER, FIRST));
+        assertThat(update(VOTER, "http://h:2")).isEqualTo(members(VOTER, FIRST));
         assertThat(state.members.all()).containsExactly(VOTER, FIRST);
     }
 
@@ -107,7 +107,7 @@ final class MemberChangeTest {
     @Test
     void only_an_existing_learner_can_be_promoted() {
         add(LEARNER);
-        assertThat(promote(LEARNER)).isEqualTo(now(member(3, "http://h:3", false), FIRST));
+        assertThat(promote(LEARNER)).isEqualTo(members(member(3, "http://h:3", false), FIRST));
         assertThat(promote(LEARNER)).isEqualTo(failed(ApiError.MEMBER_NOT_LEARNER));
         assertThat(promote(VOTER)).isEqualTo(failed(ApiError.MEMBER_NOT_FOUND));
         assertThat(update(VOTER, "http://h:2")).isEqualTo(failed(ApiError.MEMBER_NOT_FOUND));
@@ -117,14 +117,14 @@ final class MemberChangeTest {
     @Test
     void removed_member_cannot_rejoin_even_after_a_restart() throws IOException {
         add(VOTER);
-        assertThat(remove(VOTER)).isEqualTo(now(FIRST));
-        for (int life = 0; life < 2; life++) {
+        assertThat(remove(VOTER)).isEqualTo(members(FIRST));
+        for (int run = 0; run < 2; run++) {
             assertThat(add(VOTER)).isEqualTo(failed(ApiError.MEMBER_NOT_FOUND));
             state.apply(CommandType.MEMBER_SET, VOTER);
             assertThat(state.members.all()).containsExactly(FIRST);
             assertThat(state.members.removed().keySet()).containsExactly(VOTER.getID());
             state.close();
-            state = new AppliedStore(directory);
+            state = new TestStateMachine(directory);
         }
     }
 
@@ -167,8 +167,8 @@ final class MemberChangeTest {
         add(LEARNER);
         Member last = member(LEARNER.getID(), "http://h:3", false);
 
-        assertThat(change(MemberChange.Kind.KEEP_ONLY, LEARNER)).isEqualTo(now(last));
-        assertThat(change(MemberChange.Kind.KEEP_ONLY, LEARNER)).isEqualTo(now(last));
+        assertThat(change(MemberChange.Kind.KEEP_ONLY, LEARNER)).isEqualTo(members(last));
+        assertThat(change(MemberChange.Kind.KEEP_ONLY, LEARNER)).isEqualTo(members(last));
 
         assertThat(state.members.removed().keySet()).containsExactlyInAnyOrder(FIRST.getID(), VOTER.getID());
         assertThat(add(VOTER)).isEqualTo(failed(ApiError.MEMBER_NOT_FOUND));

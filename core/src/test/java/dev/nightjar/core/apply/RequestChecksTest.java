@@ -135,7 +135,7 @@ final class RequestChecksTest {
         assertThat(command.key()).isEqualTo(b("key").toByteArray());
         assertThat(com.google.protobuf.ByteString.copyFrom(command.value())).isEqualTo(b("value"));
         assertThat(command.lease()).isEqualTo(-5);
-        assertThat(command.previous()).isTrue();
+        assertThat(command.prevKv()).isTrue();
         assertThat(command.check()).isNull();
     }
 

@@ -66,13 +66,13 @@ final class RequestTextTest {
 
     @Test
     void large_request_is_truncated() {
-        assertThat(text(put("k".repeat(1_000_000), "v"))).hasSizeLessThan(RequestText.MOST_TEXT + 100);
+        assertThat(text(put("k".repeat(1_000_000), "v"))).hasSizeLessThan(RequestText.MAX_LENGTH + 100);
         TxnRequest.Builder txn = TxnRequest.newBuilder();
         for (int i = 0; i < 10_000; i++) {
             txn.addSuccess(RequestOp.newBuilder().setRequestPut(put("key" + i, "v")));
         }
         assertThat(text(txn.build()))
-                .hasSizeLessThan(RequestText.MOST_TEXT + 100)
+                .hasSizeLessThan(RequestText.MAX_LENGTH + 100)
                 .endsWith("…");
     }
 

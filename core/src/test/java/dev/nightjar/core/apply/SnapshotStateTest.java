@@ -33,13 +33,13 @@ class SnapshotStateTest {
     @TempDir
     Path directory;
 
-    private AppliedStore leader;
-    private AppliedStore follower;
+    private TestStateMachine leader;
+    private TestStateMachine follower;
 
     @BeforeEach
     void open() throws IOException {
-        leader = new AppliedStore(directory.resolve("leader"));
-        follower = new AppliedStore(directory.resolve("follower"));
+        leader = new TestStateMachine(directory.resolve("leader"));
+        follower = new TestStateMachine(directory.resolve("follower"));
     }
 
     @AfterEach
@@ -48,16 +48,16 @@ class SnapshotStateTest {
         follower.close();
     }
 
-    private static void grant(AppliedStore state, long id, long millis) {
+    private static void grant(TestStateMachine state, long id, long millis) {
         var _ = state.apply(CommandType.LEASE_GRANT, new LeaseCommand(id, 10, millis));
     }
 
-    private static void put(AppliedStore state, String key, long lease) {
+    private static void put(TestStateMachine state, String key, long lease) {
         var _ = state.apply(
                 CommandType.PUT, Requests.put(key, "v").setLease(lease).build());
     }
 
-    private static Map<Long, String> leases(AppliedStore state) {
+    private static Map<Long, String> leases(TestStateMachine state) {
         Map<Long, String> leases = new TreeMap<>();
         for (Lease lease : state.lessor.all()) {
             List<String> keys = lease.keys().stream()
@@ -105,7 +105,7 @@ class SnapshotStateTest {
 
     @Test
     void snapshot_replaces_leases_and_their_keys() throws IOException {
-        for (AppliedStore state : List.of(leader, follower)) {
+        for (TestStateMachine state : List.of(leader, follower)) {
             grant(state, 1, 0);
             grant(state, 2, 0);
             put(state, "a", 1);
@@ -119,7 +119,7 @@ class SnapshotStateTest {
         put(leader, "c", 1);
         install();
         assertThat(leases(follower)).isEqualTo(leases(leader)).containsOnlyKeys(1L, 3L);
-        for (AppliedStore state : List.of(leader, follower)) {
+        for (TestStateMachine state : List.of(leader, follower)) {
             put(state, "a", 1);
             grant(state, 4, 700);
             var _ = state.apply(
@@ -134,7 +134,7 @@ class SnapshotStateTest {
 
     @Test
     void former_leader_does_not_expire_leases_from_stale_state() throws IOException {
-        for (AppliedStore state : List.of(leader, follower)) {
+        for (TestStateMachine state : List.of(leader, follower)) {
             grant(state, 1, 0);
         }
         follower.lessor.lead(1, () -> 0);

@@ -36,7 +36,7 @@ class SnapshotWatchTest {
     private final long seed = Long.getLong("nightjar.seed", System.nanoTime());
     private int installs;
     private int cancels;
-    private long eventsAcross;
+    private long eventsFromSnapshots;
 
     /** An event as watchers must receive it. */
     record Event(long revision, boolean delete, String key, String value, String previous) {
@@ -72,8 +72,8 @@ class SnapshotWatchTest {
         for (int round = 0; round < ROUNDS; round++) {
             long roundSeed = seed + round;
             HostileFileSystem disk = new HostileFileSystem();
-            try (AppliedStore leader = new AppliedStore(disk, Path.of("/leader"));
-                    AppliedStore follower = new AppliedStore(disk, Path.of("/follower"))) {
+            try (TestStateMachine leader = new TestStateMachine(disk, Path.of("/leader"));
+                    TestStateMachine follower = new TestStateMachine(disk, Path.of("/follower"))) {
                 new Round(new Random(roundSeed), leader, follower).run();
             } catch (IOException | RuntimeException | AssertionError e) {
                 throw new AssertionError("replay with -Dnightjar.rounds=1 -Dnightjar.seed=" + roundSeed, e);
@@ -81,41 +81,41 @@ class SnapshotWatchTest {
         }
         assertThat(installs).isGreaterThan(ROUNDS);
         assertThat(cancels).as("watchers canceled by compaction").isPositive();
-        assertThat(eventsAcross).as("events delivered from snapshots").isGreaterThan(ROUNDS);
+        assertThat(eventsFromSnapshots).as("events delivered from snapshots").isGreaterThan(ROUNDS);
     }
 
     private final class Round {
         private final Random random;
-        private final AppliedStore leader;
-        private final AppliedStore follower;
-        private final List<Consumer<AppliedStore>> log = new ArrayList<>();
+        private final TestStateMachine leader;
+        private final TestStateMachine follower;
+        private final List<Consumer<TestStateMachine>> log = new ArrayList<>();
         private final List<Event> history = new ArrayList<>();
-        private final List<WatchingClient> clients = new ArrayList<>();
-        private final WatchTurns turns = new WatchTurns();
+        private final List<VerifyingWatchClient> clients = new ArrayList<>();
+        private final ManualWatchEnvironment environment = new ManualWatchEnvironment();
         private final WatchShard shard;
 
-        Round(Random random, AppliedStore leader, AppliedStore follower) {
+        Round(Random random, TestStateMachine leader, TestStateMachine follower) {
             this.random = random;
             this.leader = leader;
             this.follower = follower;
-            this.shard = follower.watches.openShard(turns.environment(random));
+            this.shard = follower.watches.openShard(environment.environment(random));
         }
 
         void run() throws IOException {
             for (int i = 0; i < 3; i++) {
-                WatchingClient client = new WatchingClient(history, follower.store);
+                VerifyingWatchClient client = new VerifyingWatchClient(history, follower.store);
                 client.open(shard.openStream(client, new WatcherQuota(1000)));
                 clients.add(client);
             }
             for (int i = 0; i < STEPS; i++) {
                 step();
-                clients.forEach(WatchingClient::assertServed);
+                clients.forEach(VerifyingWatchClient::assertNoFailure);
             }
-            for (WatchingClient client : clients) {
+            for (VerifyingWatchClient client : clients) {
                 client.read(Integer.MAX_VALUE);
             }
-            turns.runAll();
-            for (WatchingClient client : clients) {
+            environment.runAll();
+            for (VerifyingWatchClient client : clients) {
                 client.assertComplete();
                 cancels += client.cancels();
             }
@@ -140,8 +140,8 @@ class SnapshotWatchTest {
                 case 12, 13 ->
                     clients.get(random.nextInt(clients.size()))
                             .read(random.nextBoolean() ? random.nextInt(4) : Integer.MAX_VALUE);
-                case 14 -> turns.pass(random.nextInt(3_000_000));
-                default -> turns.run(random.nextInt(5));
+                case 14 -> environment.advanceClock(random.nextInt(3_000_000));
+                default -> environment.run(random.nextInt(5));
             }
         }
 
@@ -149,7 +149,7 @@ class SnapshotWatchTest {
             String key = KEYS.get(random.nextInt(KEYS.size()));
             String value = "v" + log.size();
             boolean deletes = random.nextInt(4) == 0;
-            enter(state -> {
+            propose(state -> {
                 var _ = deletes
                         ? state.apply(
                                 CommandType.DELETE_RANGE,
@@ -165,7 +165,7 @@ class SnapshotWatchTest {
             long newest = leader.store.publishedRevision();
             if (lowest <= newest) {
                 long revision = lowest + random.nextInt((int) (newest - lowest) + 1);
-                enter(state -> {
+                propose(state -> {
                     var _ = state.apply(
                             CommandType.COMPACTION,
                             CompactionRequest.newBuilder().setRevision(revision).build());
@@ -173,7 +173,7 @@ class SnapshotWatchTest {
             }
         }
 
-        private void enter(Consumer<AppliedStore> command) {
+        private void propose(Consumer<TestStateMachine> command) {
             long before = leader.store.publishedRevision();
             command.accept(leader);
             log.add(command);
@@ -191,16 +191,16 @@ class SnapshotWatchTest {
 
         private void install() throws IOException {
             if (random.nextBoolean()) {
-                turns.runAll();
-                clients.forEach(WatchingClient::noteSynced);
+                environment.runAll();
+                clients.forEach(VerifyingWatchClient::markSynced);
             }
             long before = follower.store.publishedRevision();
             Path snapshot = Path.of("/snapshot" + installs++);
             follower.install(leader.save(snapshot));
-            eventsAcross += follower.store.publishedRevision() - before;
+            eventsFromSnapshots += follower.store.publishedRevision() - before;
         }
 
-        private void watch(WatchingClient client) {
+        private void watch(VerifyingWatchClient client) {
             long published = follower.store.publishedRevision();
             long start = switch (random.nextInt(4)) {
                 case 0 -> 0;

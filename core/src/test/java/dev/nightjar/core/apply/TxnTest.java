@@ -38,12 +38,12 @@ final class TxnTest {
     @TempDir
     Path directory;
 
-    private AppliedStore state;
+    private TestStateMachine state;
 
     /** Revision 2: a = 5, revision 3: a = 6, revision 4: b = 7. */
     @BeforeEach
     void open() throws IOException {
-        state = new AppliedStore(directory);
+        state = new TestStateMachine(directory);
         state.apply(CommandType.PUT, put("a", "5").build());
         state.apply(CommandType.PUT, put("a", "6").build());
         state.apply(CommandType.PUT, put("b", "7").build());
@@ -61,7 +61,7 @@ final class TxnTest {
     private boolean holds(Compare.Builder compare) {
         TxnRequest request = TxnRequest.newBuilder().addCompare(compare).build();
         boolean applied = run(request).response().getSucceeded();
-        boolean read = ((Result.Txn) TxnReader.read(state.store, request, state.answers))
+        boolean read = ((Result.Txn) TxnReader.read(state.store, request, state.budget))
                 .response()
                 .getSucceeded();
         assertThat(read).isEqualTo(applied);
@@ -209,7 +209,7 @@ final class TxnTest {
     @Test
     void a_read_only_transaction_reads_at_one_revision() {
         Result.Txn result = (Result.Txn) TxnReader.read(
-                state.store, txn(rangeOp("a", "\0"), op(range("a", "").setRevision(2))), state.answers);
+                state.store, txn(rangeOp("a", "\0"), op(range("a", "").setRevision(2))), state.budget);
         assertThat(result.revision()).isEqualTo(4);
         assertThat(result.response().getResponses(0).getResponseRange().getCount())
                 .isEqualTo(2);
@@ -219,7 +219,7 @@ final class TxnTest {
                         .getKvs(0)
                         .getValue())
                 .isEqualTo(b("5"));
-        assertThat(TxnReader.read(state.store, txn(op(range("a", "").setRevision(5))), state.answers))
+        assertThat(TxnReader.read(state.store, txn(op(range("a", "").setRevision(5))), state.budget))
                 .isEqualTo(new Result.Failed(ApiError.FUTURE_REVISION));
     }
 

@@ -13,41 +13,41 @@ import org.jspecify.annotations.Nullable;
 /** What a method requires of its callers, independent of the request. */
 public enum AccessPolicy {
     /** For Authenticate, which ignores existing credentials. */
-    LOGIN(Need.IGNORED, Freshness.LINEARIZABLE, false),
-    ANYONE(Need.ANYONE, Freshness.LOCAL, false),
-    USER(Need.USER, Freshness.LOCAL, false),
-    ROOT(Need.ROOT, Freshness.LOCAL, false),
+    LOGIN(Requirement.IGNORED, Freshness.LINEARIZABLE, false),
+    ANYONE(Requirement.ANYONE, Freshness.LOCAL, false),
+    USER(Requirement.USER, Freshness.LOCAL, false),
+    ROOT(Requirement.ROOT, Freshness.LOCAL, false),
     /** For proposals whose apply step does not check the caller. */
-    USER_PROPOSAL(Need.USER, Freshness.LINEARIZABLE, false),
+    USER_PROPOSAL(Requirement.USER, Freshness.LINEARIZABLE, false),
     /** For administrative proposals: their apply step does not check whether a token was revoked. */
-    ROOT_PROPOSAL(Need.ROOT, Freshness.LINEARIZABLE, false),
+    ROOT_PROPOSAL(Requirement.ROOT, Freshness.LINEARIZABLE, false),
     /** For maintenance that has to work without a quorum. */
-    ROOT_MAINTENANCE(Need.ROOT, Freshness.BEST_EFFORT, false),
+    ROOT_MAINTENANCE(Requirement.ROOT, Freshness.BEST_EFFORT, false),
     /** For the lock and election services. */
-    LOCK(Need.USER, Freshness.LOCAL, true),
+    LOCK(Requirement.USER, Freshness.LOCAL, true),
     /** For methods of the lock and election services that may grant a lease. */
-    LOCK_WITH_LEASE(Need.USER, Freshness.LINEARIZABLE, true);
+    LOCK_WITH_LEASE(Requirement.USER, Freshness.LINEARIZABLE, true);
 
-    private final Need need;
+    private final Requirement requirement;
     private final Freshness freshness;
     private final boolean unknownCode;
 
     /** @param unknownCode whether errors have code Unknown, as in etcd's lock and election services */
-    AccessPolicy(Need need, Freshness freshness, boolean unknownCode) {
-        this.need = need;
+    AccessPolicy(Requirement requirement, Freshness freshness, boolean unknownCode) {
+        this.requirement = requirement;
         this.freshness = freshness;
         this.unknownCode = unknownCode;
     }
 
     boolean ignoresCredentials() {
-        return need == Need.IGNORED;
+        return requirement == Requirement.IGNORED;
     }
 
     Freshness freshness() {
         return freshness;
     }
 
-    private enum Need {
+    private enum Requirement {
         /** Credentials are not checked. */
         IGNORED,
         /** Credentials are optional, but must be valid if present. */
@@ -69,7 +69,7 @@ public enum AccessPolicy {
     /** Returns null if the caller may call the method. etcd's own errors take precedence over a revoked token. */
     @Nullable
     ApiError check(AuthView view, Caller caller) {
-        ApiError error = switch (need) {
+        ApiError error = switch (requirement) {
             case IGNORED, ANYONE -> null;
             case USER -> view.checkUser(caller);
             case ROOT -> view.checkRoot(caller);

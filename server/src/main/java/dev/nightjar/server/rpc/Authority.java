@@ -35,15 +35,15 @@ public final class Authority {
     private final LongSupplier appliedIndex;
     private final AuthBarrier barrier;
     private final Tokens tokens;
-    private final boolean certificates;
+    private final boolean certificateAuth;
 
-    /** @param certificates whether a client certificate identifies a caller that sends no token */
-    public Authority(Node node, Tokens tokens, boolean certificates) {
+    /** @param certificateAuth whether a client certificate identifies a caller that sends no token */
+    public Authority(Node node, Tokens tokens, boolean certificateAuth) {
         this.registries = node.registries();
         this.appliedIndex = () -> node.status().appliedIndex();
         this.barrier = AuthBarrier.of(node);
         this.tokens = tokens;
-        this.certificates = certificates;
+        this.certificateAuth = certificateAuth;
     }
 
     CallCredentials credentials(RawCall call, Http2Headers headers, AccessPolicy policy) {
@@ -51,14 +51,14 @@ public final class Authority {
             return new CallCredentials(null, "");
         }
         String token = Credentials.token(
-                text(headers, Credentials.TOKEN_HEADER), text(headers, Credentials.AUTHORIZATION_HEADER));
+                header(headers, Credentials.TOKEN_HEADER), header(headers, Credentials.AUTHORIZATION_HEADER));
         // A gateway's certificate does not identify the client behind it.
-        boolean useCertificate = token == null && certificates && !headers.contains(GATEWAY_HEADER);
+        boolean useCertificate = token == null && certificateAuth && !headers.contains(GATEWAY_HEADER);
         String commonName = useCertificate ? CertificateNames.commonName(call.tlsSession()) : null;
         return new CallCredentials(token, commonName == null ? "" : commonName);
     }
 
-    private static @Nullable String text(Http2Headers headers, String name) {
+    private static @Nullable String header(Http2Headers headers, String name) {
         CharSequence value = headers.get(name);
         return value == null ? null : value.toString();
     }

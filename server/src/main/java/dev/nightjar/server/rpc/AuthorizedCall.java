@@ -57,14 +57,14 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     private boolean needsQuorum;
 
     /** The message that waits for the barrier; a heap copy, so that it pins no network buffer. */
-    private byte @Nullable [] held;
+    private byte @Nullable [] pendingMessage;
 
     private boolean paused;
     private boolean delivering;
-    private boolean retry;
+    private boolean redeliver;
     private boolean handlerReads = true;
     private boolean halfClosePending;
-    private boolean ended;
+    private boolean closed;
 
     /** The state of the barrier for the current message, or for the headers. */
     private enum Barrier {
@@ -158,7 +158,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
             return false;
         }
         this.needsQuorum = needsQuorum;
-        retry = true;
+        redeliver = true;
         return true;
     }
 
@@ -175,17 +175,17 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         if (barrier == Barrier.NOT_STARTED) {
             await(credentials.isAhead(authority.view()) ? Wait.FULL : Wait.BRIEF, true, null);
         } else {
-            refuse(status(error));
+            reject(status(error));
         }
     }
 
     @Override
     public void onMessage(ByteBuf message) {
-        if (ended) {
+        if (closed) {
             return;
         }
         if (barrier == Barrier.PENDING) {
-            held = ByteBufUtil.getBytes(message); // the gateway may have parsed it before it started the call
+            pendingMessage = ByteBufUtil.getBytes(message); // the gateway may have parsed it before it started the call
         } else if (listener != null && !bidirectional) {
             listener.onMessage(message); // an extra message, which the handler rejects
         } else {
@@ -200,19 +200,20 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         AuthView view = authority.view();
         boolean login = policy.ignoresCredentials();
         // Clusters that never had a root user skip the barrier.
-        boolean confirm = error == null && policy.freshness() != Freshness.LOCAL && (login || view.hasRootUser());
-        needsQuorum |= confirm && policy.freshness() == Freshness.LINEARIZABLE;
+        boolean requiresBarrier =
+                error == null && policy.freshness() != Freshness.LOCAL && (login || view.hasRootUser());
+        needsQuorum |= requiresBarrier && policy.freshness() == Freshness.LINEARIZABLE;
         if (barrier == Barrier.NOT_STARTED) {
             boolean ahead = credentials.isAhead(view);
-            if (error != null || ahead || confirm) {
+            if (error != null || ahead || requiresBarrier) {
                 await(ahead || needsQuorum ? Wait.FULL : Wait.BRIEF, error != null || ahead || login, message);
                 return;
             }
         }
         if (error != null) {
-            refuse(status(error));
+            reject(status(error));
         } else if (needsQuorum && barrierError != null) {
-            refuse(status(barrierError));
+            reject(status(barrierError));
         } else {
             deliver(message);
         }
@@ -226,8 +227,8 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         } finally {
             delivering = false;
         }
-        if (retry) {
-            retry = false;
+        if (redeliver) {
+            redeliver = false;
             await(needsQuorum ? Wait.FULL : Wait.BRIEF, true, message.readerIndex(start));
         } else if (bidirectional) {
             var _ = transport.tryRetain(0); // stream handlers do not keep their messages; shrinking cannot fail
@@ -249,7 +250,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
             authority.barrier().await(loop(), wait, this::onBarrier);
         }
         if (barrier == Barrier.PENDING) {
-            held = message == null ? null : ByteBufUtil.getBytes(message);
+            pendingMessage = message == null ? null : ByteBufUtil.getBytes(message);
             paused = true;
             transport.read(false);
         } else if (message == null) {
@@ -268,18 +269,18 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
             } catch (RuntimeException
                     | Error e) { // the transport handles failures only for messages that it delivers itself
                 LOG.atError().setCause(e).log("a call failed");
-                refuse(statusOf(e, Errors.INTERNAL_ERROR));
+                reject(statusOf(e, Errors.INTERNAL_ERROR));
             }
         }
     }
 
     /** Continues after a barrier, once the handler accepts messages. */
     private void resume() {
-        if (ended || barrier == Barrier.PENDING || delivering || !handlerReads) {
+        if (closed || barrier == Barrier.PENDING || delivering || !handlerReads) {
             return;
         }
-        byte[] message = held;
-        held = null;
+        byte[] message = pendingMessage;
+        pendingMessage = null;
         if (message == null) {
             checkHeaders();
         } else {
@@ -303,8 +304,8 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         }
     }
 
-    private void refuse(Status status) {
-        if (!ended) {
+    private void reject(Status status) {
+        if (!closed) {
             transport.finish(status, new Metadata());
             onCancel(status);
         }
@@ -314,7 +315,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     public void onHalfClose() {
         if (paused) {
             halfClosePending = true;
-        } else if (!ended) {
+        } else if (!closed) {
             listener().onHalfClose();
         }
     }
@@ -341,7 +342,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
 
     @Override
     protected void ended(Status status) {
-        ended = true;
-        held = null;
+        closed = true;
+        pendingMessage = null;
     }
 }

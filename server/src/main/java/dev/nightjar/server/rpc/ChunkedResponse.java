@@ -22,7 +22,7 @@ import java.util.concurrent.TimeUnit;
 public final class ChunkedResponse {
 
     /** Large enough to amortize the hand-off between threads. */
-    static final int CHUNK_BYTES = 256 * 1024;
+    public static final int CHUNK_BYTES = 256 * 1024;
 
     public static final Status TOO_SLOW = Status.RESOURCE_EXHAUSTED.withDescription(
             "etcdserver: the answer was read too slowly, a compaction waits for the end of it");
@@ -49,7 +49,7 @@ public final class ChunkedResponse {
             if (first) {
                 out.writeByte(0).writeInt((int) messageBytes()).writeBytes(head);
             }
-            Proto.copy(body, out);
+            ProtoEncoding.copy(body, out);
             if (!body.isDone() || out.writableBytes() < tail.length) {
                 return false;
             }
@@ -154,7 +154,7 @@ public final class ChunkedResponse {
         }
         state = State.IDLE;
         sentBytes += chunk.readableBytes();
-        if (last && sentBytes != Proto.PREFIX_BYTES + envelope.messageBytes()) {
+        if (last && sentBytes != ProtoEncoding.PREFIX_BYTES + envelope.messageBytes()) {
             onFailure(chunk, new IllegalStateException("chunked response has the wrong size: " + sentBytes));
             return;
         }

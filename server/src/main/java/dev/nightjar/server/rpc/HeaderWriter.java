@@ -13,7 +13,7 @@ import java.util.function.LongSupplier;
 public final class HeaderWriter {
 
     /** Maximum size of the header field: tag, length and four varint fields. */
-    public static final int MAX_BYTES = 2 + 4 * (1 + Proto.MAX_VARINT_BYTES);
+    public static final int MAX_BYTES = 2 + 4 * (1 + ProtoEncoding.MAX_VARINT_BYTES);
 
     private static final int TAG_HEADER = 0x0a;
     private static final int TAG_REVISION = 0x18;
@@ -46,15 +46,15 @@ public final class HeaderWriter {
     public int put(byte[] out, int offset, long revision) {
         long currentTerm = term.getAsLong();
         out[offset] = TAG_HEADER;
-        int end = Proto.putVarint(out, offset + 1, contentSize(revision, currentTerm));
+        int end = ProtoEncoding.putVarint(out, offset + 1, contentSize(revision, currentTerm));
         System.arraycopy(encodedIds, 0, out, end, encodedIds.length);
-        end = Proto.putVarintField(out, end + encodedIds.length, TAG_REVISION, revision);
-        return Proto.putVarintField(out, end, TAG_TERM, currentTerm);
+        end = ProtoEncoding.putVarintField(out, end + encodedIds.length, TAG_REVISION, revision);
+        return ProtoEncoding.putVarintField(out, end, TAG_TERM, currentTerm);
     }
 
     /** Returns the size of the header field, including tag and length. */
     public int size(long revision) {
-        return Proto.bytesFieldSize(contentSize(revision, term.getAsLong()));
+        return ProtoEncoding.bytesFieldSize(contentSize(revision, term.getAsLong()));
     }
 
     private int contentSize(long revision, long currentTerm) {

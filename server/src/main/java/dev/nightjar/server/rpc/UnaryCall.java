@@ -14,7 +14,7 @@ import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.PendingWrite;
+import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -262,7 +262,7 @@ public final class UnaryCall implements RawCall.Listener {
 
     /** Sends the response and closes the call. */
     public void respond(MessageLite response) {
-        respond(Proto.frame(call, response));
+        respond(ProtoEncoding.frame(call, response));
     }
 
     /** Sends a response that is already framed and closes the call. Takes ownership of the buffer. */
@@ -349,12 +349,12 @@ public final class UnaryCall implements RawCall.Listener {
             return;
         }
         if (framed != null) {
-            int bytes = framed.readableBytes() - Proto.PREFIX_BYTES;
+            int bytes = framed.readableBytes() - ProtoEncoding.PREFIX_BYTES;
             log.log(
                     call,
                     nanos,
                     requestBytes,
-                    framed.nioBuffer(framed.readerIndex() + Proto.PREFIX_BYTES, bytes),
+                    framed.nioBuffer(framed.readerIndex() + ProtoEncoding.PREFIX_BYTES, bytes),
                     bytes);
         } else if (chunked != null) {
             ChunkedResponse.Envelope envelope = chunked.envelope();

@@ -18,14 +18,14 @@ final class AuthBarrierTest {
     private static final int LIMIT_BYTES = 64 << 10;
 
     private final List<Consumer<@Nullable ApiError>> waiting = new ArrayList<>();
-    private final List<ApiError> refused = new ArrayList<>();
-    private final AuthBarrier barrier = new AuthBarrier((loop, wait, then) -> waiting.add(then), LIMIT_BYTES);
+    private final List<ApiError> rejected = new ArrayList<>();
+    private final AuthBarrier barrier = new AuthBarrier((loop, wait, callback) -> waiting.add(callback), LIMIT_BYTES);
 
     private void await(int calls, int bytes) {
         for (int i = 0; i < calls; i++) {
             barrier.awaitLimited(Runnable::run, AuthBarrier.Wait.FULL, bytes, error -> {
                 if (error != null) {
-                    refused.add(error);
+                    rejected.add(error);
                 }
             });
         }
@@ -35,7 +35,7 @@ final class AuthBarrierTest {
     void limits_the_number_of_unauthorized_calls_but_not_of_authorized_ones() {
         await(33, 100);
         assertThat(waiting).hasSize(32);
-        assertThat(refused).containsExactly(ApiError.TOO_MANY_REQUESTS);
+        assertThat(rejected).containsExactly(ApiError.TOO_MANY_REQUESTS);
         barrier.await(Runnable::run, AuthBarrier.Wait.FULL, error -> {});
         assertThat(waiting).hasSize(33);
     }
@@ -47,7 +47,7 @@ final class AuthBarrierTest {
             assertThat(waiting).hasSize(1);
             await(100, 100);
             assertThat(waiting).hasSize(32);
-            waiting.forEach(then -> then.accept(ApiError.TIMEOUT));
+            waiting.forEach(callback -> callback.accept(ApiError.TIMEOUT));
             waiting.clear();
         }
     }

@@ -117,7 +117,7 @@ final class CallInterceptorTest {
         monitorLeader(1);
         leaderKnown = false;
         monitorLeader(2);
-        assertThat(call.ended).isNull();
+        assertThat(call.finalStatus).isNull();
         monitorLeader(1);
         assertThat(call.status().getDescription()).isEqualTo("etcdserver: no leader");
         assertThat(cancellations).hasSize(1);
@@ -137,7 +137,7 @@ final class CallInterceptorTest {
         leaderKnown = false;
         monitorLeader(3);
         assertThat(finished.status()).isEqualTo(Status.OK);
-        assertThat(canceled.ended).isNull();
+        assertThat(canceled.finalStatus).isNull();
         assertThat(cancellations).containsExactly(Status.CANCELLED);
     }
 }

@@ -24,29 +24,28 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** A call that records what is sent. Like a real one, it drops messages after it has finished. */
-class FakeCall implements RawCall {
-    final List<byte[]> messages = new ArrayList<>();
-    final List<ByteBuf> buffers = new ArrayList<>();
+public class FakeCall implements RawCall {
+    public final List<byte[]> messages = new ArrayList<>();
+    public final List<ByteBuf> buffers = new ArrayList<>();
 
-    @Nullable
-    Status ended;
+    public @Nullable Status finalStatus;
 
-    final List<byte[]> parts = new ArrayList<>();
+    public final List<byte[]> parts = new ArrayList<>();
 
-    boolean failsToSend;
+    public boolean failOnSend;
 
     /** Whether {@link #buffer} succeeds. */
-    boolean memory = true;
+    public boolean canAllocate = true;
 
-    boolean writable = true;
-    volatile boolean hasMemory = true;
+    public boolean writable = true;
+    public volatile boolean hasMemory = true;
     private final @Nullable EventLoop loop;
 
-    FakeCall() {
+    public FakeCall() {
         this(null);
     }
 
-    FakeCall(@Nullable EventLoop loop) {
+    public FakeCall(@Nullable EventLoop loop) {
         this.loop = loop;
     }
 
@@ -60,7 +59,7 @@ class FakeCall implements RawCall {
     }
 
     /** Returns the message that was sent in chunks, and verifies its prefix. */
-    byte[] joinedParts() {
+    public byte[] joinedParts() {
         ByteBuf all = Unpooled.wrappedBuffer(parts.toArray(byte[][]::new));
         List<byte[]> bodies = unframe(all);
         assertThat(bodies).hasSize(1);
@@ -68,7 +67,7 @@ class FakeCall implements RawCall {
     }
 
     /** Splits framed messages, and verifies their prefixes. */
-    static List<byte[]> unframe(ByteBuf framed) {
+    public static List<byte[]> unframe(ByteBuf framed) {
         List<byte[]> bodies = new ArrayList<>();
         while (framed.isReadable()) {
             assertThat(framed.readByte()).isZero();
@@ -80,7 +79,7 @@ class FakeCall implements RawCall {
     }
 
     /** Parses the only message in a buffer, and releases the buffer. */
-    static <M> M only(ByteBuf framed, Parser<M> parser) throws InvalidProtocolBufferException {
+    public static <M> M parseOnly(ByteBuf framed, Parser<M> parser) throws InvalidProtocolBufferException {
         List<byte[]> bodies = unframe(framed);
         framed.release();
         assertThat(bodies).hasSize(1);
@@ -88,8 +87,8 @@ class FakeCall implements RawCall {
     }
 
     /** Returns the final status; fails if the call is still open. */
-    Status status() {
-        return Objects.requireNonNull(ended, "the call has not ended");
+    public Status status() {
+        return Objects.requireNonNull(finalStatus, "the call has not ended");
     }
 
     @Override
@@ -117,7 +116,7 @@ class FakeCall implements RawCall {
 
     @Override
     public ByteBuf buffer(int initialCapacity) {
-        if (!memory) {
+        if (!canAllocate) {
             throw new OutOfMemoryError("simulated allocation failure");
         }
         ByteBuf buffer = Unpooled.buffer(initialCapacity);
@@ -147,11 +146,11 @@ class FakeCall implements RawCall {
 
     @Override
     public void send(ByteBuf framedMessages, int count) {
-        if (failsToSend) {
+        if (failOnSend) {
             framedMessages.release();
             throw new IllegalStateException("cannot send");
         }
-        if (ended == null) {
+        if (finalStatus == null) {
             List<byte[]> unframed = unframe(framedMessages);
             assertThat(unframed).hasSize(count);
             messages.addAll(unframed);
@@ -162,7 +161,7 @@ class FakeCall implements RawCall {
     @Override
     public void sendPart(ByteBuf part, boolean first) {
         assertThat(first).isEqualTo(parts.isEmpty());
-        if (ended == null) {
+        if (finalStatus == null) {
             byte[] bytes = new byte[part.readableBytes()];
             part.readBytes(bytes);
             parts.add(bytes);
@@ -182,8 +181,8 @@ class FakeCall implements RawCall {
 
     @Override
     public void finish(Status status, Metadata trailers) {
-        if (ended == null) {
-            ended = status;
+        if (finalStatus == null) {
+            finalStatus = status;
         }
     }
 

@@ -10,7 +10,7 @@ import io.grpc.Status;
 import org.jspecify.annotations.Nullable;
 
 /** The authorization of a call while authentication is disabled. */
-enum NoAuth implements Authorization {
+public enum NoAuth implements Authorization {
     INSTANCE;
 
     @Override

@@ -25,24 +25,24 @@ final class UnaryCallTest {
         return Unpooled.wrappedBuffer(new byte[count]);
     }
 
-    private ByteBuf answer() {
-        return Proto.frame(fake, PutResponse.getDefaultInstance());
+    private ByteBuf response() {
+        return ProtoEncoding.frame(fake, PutResponse.getDefaultInstance());
     }
 
     @Test
     void request_is_handled_before_half_close() {
         call.onMessage(bytes(3));
         assertThat(handled).containsExactly(3);
-        assertThat(fake.ended).isNull();
+        assertThat(fake.finalStatus).isNull();
         call.onHalfClose();
-        assertThat(fake.ended).isNull();
+        assertThat(fake.finalStatus).isNull();
     }
 
     @Test
     void malformed_request_fails_as_in_etcd() {
         assertThat(call.parse(CompactionRequest.parser(), Unpooled.wrappedBuffer(new byte[] {0x08, 1})))
                 .isNotNull();
-        assertThat(fake.ended).isNull();
+        assertThat(fake.finalStatus).isNull();
         assertThat(call.parse(CompactionRequest.parser(), Unpooled.wrappedBuffer(new byte[] {0x08})))
                 .isNull();
         assertThat(fake.status().getCode()).isEqualTo(Status.Code.INTERNAL);
@@ -52,16 +52,16 @@ final class UnaryCallTest {
     @Test
     void response_is_one_message_with_status_ok() {
         call.onMessage(bytes(0));
-        call.respond(answer());
+        call.respond(response());
         assertThat(fake.messages).containsExactly(new byte[0]);
-        assertThat(fake.ended).isEqualTo(Status.OK);
+        assertThat(fake.finalStatus).isEqualTo(Status.OK);
     }
 
     @Test
     void second_request_fails_the_call_and_the_late_response_is_dropped() {
         call.onMessage(bytes(1));
         call.onMessage(bytes(2));
-        call.respond(answer());
+        call.respond(response());
         assertThat(handled).containsExactly(1);
         assertThat(fake.status().getCode()).isEqualTo(Status.Code.INTERNAL);
         assertThat(fake.messages).isEmpty();
@@ -70,28 +70,28 @@ final class UnaryCallTest {
 
     @Test
     void abort_handler_runs_on_cancellation_even_if_set_afterwards() {
-        List<String> heard = new ArrayList<>();
-        call.onAbort(() -> heard.add("gone"));
-        assertThat(heard).isEmpty();
+        List<String> events = new ArrayList<>();
+        call.onAbort(() -> events.add("gone"));
+        assertThat(events).isEmpty();
         call.onCancel(Status.CANCELLED);
-        assertThat(heard).containsExactly("gone");
-        call.onAbort(() -> heard.add("long gone"));
-        assertThat(heard).containsExactly("gone", "long gone");
+        assertThat(events).containsExactly("gone");
+        call.onAbort(() -> events.add("long gone"));
+        assertThat(events).containsExactly("gone", "long gone");
     }
 
     @Test
     void abort_handler_runs_on_failure_but_not_after_a_response() {
-        List<String> heard = new ArrayList<>();
-        call.onAbort(() -> heard.add("failed"));
+        List<String> events = new ArrayList<>();
+        call.onAbort(() -> events.add("failed"));
         call.fail(ApiError.TOO_MANY_REQUESTS);
-        assertThat(heard).containsExactly("failed");
+        assertThat(events).containsExactly("failed");
         call.onCancel(Status.CANCELLED);
-        assertThat(heard).hasSize(1);
-        UnaryCall answered = fake.newUnaryCall();
-        answered.onAbort(() -> heard.add("answered"));
-        answered.respond(answer());
-        answered.onCancel(Status.CANCELLED);
-        assertThat(heard).hasSize(1);
+        assertThat(events).hasSize(1);
+        UnaryCall completed = fake.newUnaryCall();
+        completed.onAbort(() -> events.add("answered"));
+        completed.respond(response());
+        completed.onCancel(Status.CANCELLED);
+        assertThat(events).hasSize(1);
     }
 
     @Test
@@ -99,10 +99,10 @@ final class UnaryCallTest {
         List<String> released = new ArrayList<>();
         call.onRelease(() -> released.add("one"));
         call.onRelease(() -> released.add("other"));
-        fake.failsToSend = true;
+        fake.failOnSend = true;
         call.runFinalStep(() -> {
             assertThat(released).isEmpty();
-            call.respond(answer());
+            call.respond(response());
         });
         assertThat(fake.status().getCode()).isEqualTo(Status.Code.INTERNAL);
         assertThat(released).containsExactly("one", "other");
@@ -126,8 +126,8 @@ final class UnaryCallTest {
 
     @Test
     void exception_in_a_step_fails_the_call() {
-        fake.failsToSend = true;
-        call.runStep(() -> call.respond(answer()));
+        fake.failOnSend = true;
+        call.runStep(() -> call.respond(response()));
         assertThat(fake.status().getCode()).isEqualTo(Status.Code.INTERNAL);
         assertThat(fake.buffers).allMatch(buffer -> buffer.refCnt() == 0);
     }

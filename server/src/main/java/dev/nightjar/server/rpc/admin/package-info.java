@@ -2,6 +2,10 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** TODO describe dev.nightjar.server.rpc.admin */
+/**
+ * The services for operating a cluster: Auth, Cluster and Maintenance, and gRPC's standard health and reflection
+ * services. They are independent of each other; {@link dev.nightjar.server.rpc.admin.MaintenanceService} is a typical
+ * one to start with.
+ */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.rpc.admin;

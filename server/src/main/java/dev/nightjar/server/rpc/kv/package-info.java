@@ -2,6 +2,9 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** TODO describe dev.nightjar.server.rpc.kv */
+/**
+ * The KV service: Range, RangeStream, Put, DeleteRange, Txn and Compact, with the limits on transactions and on
+ * response memory. Start with {@link dev.nightjar.server.rpc.kv.KvService}.
+ */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.rpc.kv;

@@ -2,6 +2,9 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** TODO describe dev.nightjar.server.rpc.watch */
+/**
+ * The Watch service, which connects gRPC streams to the watch shards of {@code core.watch} and encodes their responses.
+ * Start with {@link dev.nightjar.server.rpc.watch.ServerWatchStream}.
+ */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.rpc.watch;

@@ -2,6 +2,5 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Tests of {@code dev.nightjar.server.rpc.kv}. */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.rpc.kv;

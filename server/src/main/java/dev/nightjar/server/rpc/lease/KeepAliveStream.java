@@ -1,0 +1,266 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.lease;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import dev.nightjar.api.etcdserverpb.LeaseKeepAliveRequest;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
+import dev.nightjar.core.auth.Access;
+import dev.nightjar.core.lease.Lease;
+import dev.nightjar.core.lease.Lessor;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.node.proposal.RenewalRouter.Renewals;
+import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.CallTasks;
+import dev.nightjar.server.rpc.Errors;
+import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.ProtoEncoding;
+import dev.nightjar.server.rpc.RequestObserver;
+import dev.nightjar.wire.RawCall;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import java.time.Duration;
+import java.util.ArrayDeque;
+
+/**
+ * Serves one {@code Lease.LeaseKeepAlive} stream. Confined to the call's event loop.
+ *
+ * <p>Each renewal waits for either a log entry or a read barrier; {@link Lessor} explains which. Responses are sent in
+ * request order, so a pending renewal delays those behind it.
+ */
+final class KeepAliveStream implements RawCall.Listener {
+    /** Reading pauses while this many responses are queued. */
+    private static final int MAX_PENDING = 1000;
+
+    /** A later barrier is useless, because the lease's last entry no longer covers the renewal by then. */
+    private static final Duration BARRIER_TIMEOUT = Duration.ofSeconds(1);
+
+    private static final int TAG_ID = 0x10;
+    private static final int TAG_TTL = 0x18;
+
+    private final RawCall call;
+    private final Node node;
+    private final Lessor lessor;
+    private final Renewals renewals;
+    private final HeaderWriter headers;
+    private final RequestObserver observer;
+    private final Authorization authorization;
+    private final ArrayDeque<Renewal> pending = new ArrayDeque<>(0);
+    private boolean halfClosed;
+    private boolean closed;
+
+    private static final class Renewal {
+        private static final long PENDING = -1;
+
+        private final long id;
+        private final long revision;
+        private long ttlSeconds = PENDING;
+
+        /** Whether a read barrier has been passed or requested since the request arrived. */
+        private boolean afterBarrier;
+
+        Renewal(long id, long revision) {
+            this.id = id;
+            this.revision = revision;
+        }
+
+        boolean isPending() {
+            return ttlSeconds == PENDING;
+        }
+    }
+
+    /** @param renewals batches the logged renewals of the call's event loop */
+    KeepAliveStream(
+            RawCall call,
+            Node node,
+            Renewals renewals,
+            HeaderWriter headers,
+            RequestObserver observer,
+            Authorization authorization) {
+        this.authorization = authorization;
+        this.call = call;
+        this.node = node;
+        this.renewals = renewals;
+        this.lessor = node.lessor();
+        this.headers = headers;
+        this.observer = observer;
+    }
+
+    @Override
+    public void onMessage(ByteBuf message) {
+        if (rejectIfDenied(Authorization.Check.NONE)) { // before parsing
+            return;
+        }
+        long id;
+        try {
+            id = ProtoParser.parseRequest(LeaseKeepAliveRequest.parser(), message.nioBuffer())
+                    .getID();
+        } catch (InvalidProtocolBufferException e) {
+            finish(Errors.malformed(e));
+            return;
+        }
+        if (rejectIfDenied(renewPermission(id))) {
+            return;
+        }
+        Renewal renewal = new Renewal(id, node.store().publishedRevision());
+        renew(renewal);
+        if (pending.isEmpty() && !renewal.isPending()) {
+            send(renewal);
+        } else {
+            pending.add(renewal);
+        }
+        updateReading();
+    }
+
+    private static Authorization.Check renewPermission(long lease) {
+        return permissions -> permissions.checkLease(Access.WRITE, lease);
+    }
+
+    /** Returns true if the check fails. The stream is then closed, or the message is redelivered after a barrier. */
+    private boolean rejectIfDenied(Authorization.Check check) {
+        ApiError denied = authorization.check(check);
+        if (denied != null && !authorization.retryAfterBarrier(false)) {
+            finish(Errors.status(denied));
+        }
+        return denied != null;
+    }
+
+    private void renew(Renewal renewal) {
+        Lease lease = lessor.find(renewal.id);
+        if (lease == null) {
+            onLeaseNotFound(renewal);
+        } else if (!lessor.extend(lease)) {
+            propose(renewal);
+        } else if (renewal.afterBarrier) {
+            complete(renewal, lease.ttlSeconds());
+        } else {
+            confirmWithBarrier(renewal);
+        }
+    }
+
+    /** Precedes a renewal from memory: this member may have been deposed, or may not have applied a revocation yet. */
+    private void confirmWithBarrier(Renewal renewal) {
+        node.afterReadBarrier(call.loop(), BARRIER_TIMEOUT, error -> {
+            if (error == null) {
+                renewal.afterBarrier = true;
+                retry(renewal);
+            } else if (!closed) {
+                propose(renewal);
+            }
+        });
+    }
+
+    /** Reports a missing lease only after a read barrier, because another member may just have granted it. */
+    private void onLeaseNotFound(Renewal renewal) {
+        if (renewal.afterBarrier) {
+            renewal.ttlSeconds = 0;
+            return;
+        }
+        renewal.afterBarrier = true;
+        node.afterReadBarrier(call.loop(), error -> {
+            if (error == null) {
+                retry(renewal);
+            } else {
+                finish(leaderErrorStatus(node, error));
+            }
+        });
+    }
+
+    private void complete(Renewal renewal, long ttlSeconds) {
+        renewal.ttlSeconds = ttlSeconds;
+        if (ttlSeconds > 0) {
+            observer.leaseRenewed();
+        }
+    }
+
+    private void propose(Renewal renewal) {
+        renewals.renew(renewal.id, (ttlSeconds, error) -> {
+            if (error == null) {
+                complete(renewal, ttlSeconds);
+                flush();
+            } else if (error == ApiError.TOO_MANY_REQUESTS) {
+                CallTasks.retryLater(call, () -> retry(renewal));
+            } else {
+                finish(leaderErrorStatus(node, error));
+            }
+        });
+    }
+
+    /** Maps a timeout to etcd's "no leader" error if this member has no leader. */
+    static Status leaderErrorStatus(Node node, ApiError error) {
+        return Errors.status(error == ApiError.TIMEOUT && !node.leaderKnown() ? ApiError.NO_LEADER : error);
+    }
+
+    private void retry(Renewal renewal) {
+        if (closed) {
+            return;
+        }
+        // The lease, or keys attached to it, may have appeared since the renewal was authorized.
+        ApiError denied = authorization.check(renewPermission(renewal.id));
+        if (denied != null) {
+            finish(Errors.status(denied));
+            return;
+        }
+        renew(renewal);
+        flush();
+    }
+
+    private void flush() {
+        if (closed) {
+            return;
+        }
+        while (!pending.isEmpty() && !pending.element().isPending()) {
+            send(pending.remove());
+        }
+        updateReading();
+        finishIfDone();
+    }
+
+    private void send(Renewal renewal) {
+        ByteBuf out = call.buffer(
+                ProtoEncoding.PREFIX_BYTES + HeaderWriter.MAX_BYTES + 2 * (1 + ProtoEncoding.MAX_VARINT_BYTES));
+        headers.write(ProtoEncoding.beginFrame(out), renewal.revision);
+        ProtoEncoding.writeVarintField(out, TAG_ID, renewal.id);
+        ProtoEncoding.writeVarintField(out, TAG_TTL, renewal.ttlSeconds);
+        call.send(ProtoEncoding.endFrame(out));
+    }
+
+    private void updateReading() {
+        call.read(!closed && pending.size() < MAX_PENDING && call.isWritable());
+    }
+
+    @Override
+    public void onWritable() {
+        updateReading();
+    }
+
+    @Override
+    public void onHalfClose() {
+        halfClosed = true;
+        finishIfDone();
+    }
+
+    private void finishIfDone() {
+        if (halfClosed && pending.isEmpty()) {
+            finish(Status.OK);
+        }
+    }
+
+    private void finish(Status status) {
+        if (!closed) {
+            closed = true;
+            pending.clear();
+            call.finish(status, new Metadata());
+        }
+    }
+
+    @Override
+    public void onCancel(Status status) {
+        closed = true;
+        pending.clear();
+    }
+}

@@ -1,0 +1,392 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.watch;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.api.etcdserverpb.WatchRequest;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.ProtoParser;
+import dev.nightjar.core.auth.Access;
+import dev.nightjar.core.watch.WatchShard;
+import dev.nightjar.core.watch.WatchSink;
+import dev.nightjar.core.watch.WatchSink.StalledClientException;
+import dev.nightjar.core.watch.WatchStream;
+import dev.nightjar.core.watch.WatcherQuota;
+import dev.nightjar.core.watch.model.EventBatch;
+import dev.nightjar.core.watch.model.WatchCreate;
+import dev.nightjar.core.watch.model.WatchOptions;
+import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.CallTasks;
+import dev.nightjar.server.rpc.Errors;
+import dev.nightjar.server.rpc.ProtoEncoding;
+import dev.nightjar.server.rpc.RequestObserver;
+import dev.nightjar.server.rpc.watch.WatchEncoder.EventHead;
+import dev.nightjar.server.rpc.watch.WatchEncoder.Flags;
+import dev.nightjar.server.rpc.watch.WatchEncoder.ResponseBuffer;
+import dev.nightjar.wire.RawCall;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.util.NetUtil;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.util.ArrayDeque;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Serves one Watch stream, like etcd's {@code serverWatchStream}. Confined to the call's event loop, as is its
+ * {@link WatchShard}.
+ *
+ * <p>etcd's two goroutines are two sets of callbacks here. The <em>receive path</em> ({@code recvLoop}) is the
+ * {@link RawCall.Listener}: it authorizes create, cancel and progress requests and passes them to the
+ * {@link WatchStream}. The <em>send path</em> ({@code sendLoop}) is the {@link WatchSink}: it encodes all responses of
+ * a dispatch round into one buffer and sends that to the call.
+ *
+ * <p>There is no response queue. While the call is not {@linkplain #isWritable writable}, the shard holds events back
+ * and reading is paused, so that control responses cannot accumulate either.
+ */
+final class ServerWatchStream implements RawCall.Listener, WatchSink {
+    /** The buffer is flushed at this size, while it is still in the CPU cache. */
+    private static final int FLUSH_BYTES = 32 * 1024;
+
+    /** Approximate size of one chunk of a large response, including a value of the default maximum size. */
+    private static final int CHUNK_BYTES = 2 << 20;
+
+    private static final Logger LOG = LoggerFactory.getLogger(ServerWatchStream.class);
+
+    private final RawCall call;
+    private final WatchEncoder encoder;
+    private final WatchStream stream;
+    private final RequestObserver observer;
+    private final Authorization authorization;
+    private final ResponseBuffer.Pool buffers;
+    private @Nullable ResponseBuffer out;
+    private @Nullable ChunkedEvents chunked;
+
+    /** The call's meter for the next chunked response; null if it needs none. */
+    private @Nullable Consumer<ByteBuf> meter;
+
+    /** Responses for other watchers, such as cancellations, that wait for the end of a chunked response. */
+    private final ArrayDeque<Responses> deferredResponses = new ArrayDeque<>(0);
+
+    private boolean retryScheduled;
+    private long headerRevision;
+    private @Nullable EventHead head;
+
+    /**
+     * A response that is being sent in chunks, each a fragment or a part of one message. Nothing else is sent
+     * meanwhile.
+     */
+    private record ChunkedEvents(long watchId, EventHead head, boolean fragment, int eventBytes, boolean started) {
+        ChunkedEvents asStarted() {
+            return new ChunkedEvents(watchId, head, fragment, eventBytes, true);
+        }
+    }
+
+    /** Complete framed messages. */
+    private record Responses(ByteBuf bytes, int messages) {}
+
+    /** @param buffers the pool of the call's event loop */
+    ServerWatchStream(
+            RawCall call,
+            WatchEncoder encoder,
+            ResponseBuffer.Pool buffers,
+            WatchShard shard,
+            WatcherQuota quota,
+            RequestObserver observer,
+            Authorization authorization) {
+        this.call = call;
+        this.buffers = buffers;
+        this.encoder = encoder;
+        this.observer = observer;
+        this.authorization = authorization;
+        this.stream = shard.openStream(this, quota);
+    }
+
+    // Receive path (etcd's recvLoop)
+
+    @Override
+    public void onMessage(ByteBuf message) {
+        WatchRequest request;
+        try {
+            request = ProtoParser.parseRequest(WatchRequest.parser(), message.nioBuffer());
+        } catch (InvalidProtocolBufferException e) {
+            observer.watchRequestFailed();
+            finish(Errors.malformed(e));
+            return;
+        }
+        switch (request.getRequestUnionCase()) {
+            case CREATE_REQUEST -> create(toCreate(request.getCreateRequest()));
+            case CANCEL_REQUEST -> stream.cancel(request.getCancelRequest().getWatchId());
+            case PROGRESS_REQUEST -> stream.requestProgress();
+            case REQUESTUNION_NOT_SET -> LOG.debug("ignored an empty watch request");
+        }
+        flush();
+        if (!isWritable()) {
+            call.read(false);
+        }
+    }
+
+    private void create(WatchCreate create) {
+        ApiError denied = authorization.check(permissions ->
+                permissions.view().checkKeys(permissions.caller(), Access.READ, create.key(), create.rangeEnd()));
+        if (denied == null) {
+            stream.create(create);
+        } else if (!authorization.retryAfterBarrier(false)) {
+            stream.refuse(Errors.text(denied));
+        }
+    }
+
+    @Override
+    public void onHalfClose() {
+        // As in etcd, the watchers stay until the client cancels the call or disconnects.
+    }
+
+    @Override
+    public void onCancel(Status status) {
+        boolean byClient =
+                status.getCode() == Status.Code.CANCELLED || status.getCode() == Status.Code.DEADLINE_EXCEEDED;
+        if (!byClient) {
+            observer.watchRequestFailed();
+        }
+        close();
+    }
+
+    @Override
+    public void onWritable() {
+        if (chunked == null) {
+            call.read(true);
+        }
+        stream.writable();
+        flush();
+    }
+
+    private void finish(Status status) {
+        close();
+        call.finish(status, new Metadata());
+    }
+
+    private void close() {
+        stream.close();
+        chunked = null;
+        deferredResponses.forEach(responses -> responses.bytes().release());
+        deferredResponses.clear();
+        if (out != null) {
+            buffers.release(out);
+            out = null;
+        }
+    }
+
+    private static WatchCreate toCreate(WatchCreateRequest request) {
+        boolean noPut = request.getFiltersList().contains(WatchCreateRequest.FilterType.NOPUT);
+        boolean noDelete = request.getFiltersList().contains(WatchCreateRequest.FilterType.NODELETE);
+        return new WatchCreate(
+                request.getKey().toByteArray(),
+                request.getRangeEnd().toByteArray(),
+                request.getStartRevision(),
+                request.getWatchId(),
+                new WatchOptions(
+                        request.getProgressNotify(), noPut, noDelete, request.getPrevKv(), request.getFragment()));
+    }
+
+    // Send path (etcd's sendLoop)
+
+    /** Called for every watcher, so it skips the call, whose writability cannot change until the next flush. */
+    @Override
+    public boolean isWritable() {
+        ResponseBuffer current = out;
+        return chunked == null && ((current != null && current.length() < FLUSH_BYTES) || call.isWritable());
+    }
+
+    @Override
+    public boolean prefersParts() {
+        return call.prefersParts();
+    }
+
+    @Override
+    public void created(long watchId, long revision) {
+        encoder.writeControl(buffer(), watchId, revision, Flags.CREATED);
+    }
+
+    @Override
+    public void rejected(String reason, long revision) {
+        encoder.writeControl(buffer(), -1, revision, Flags.rejected(reason));
+    }
+
+    @Override
+    public void canceled(long watchId, long revision) {
+        encoder.writeControl(buffer(), watchId, revision, Flags.CANCELED);
+    }
+
+    @Override
+    public void compacted(long watchId, long compactRevision) {
+        encoder.writeControl(buffer(), watchId, 0, Flags.compacted(compactRevision));
+    }
+
+    @Override
+    public void progress(long watchId, long revision) {
+        encoder.writeControl(buffer(), watchId, revision, Flags.PROGRESS);
+    }
+
+    @Override
+    public void events(long watchId, long headerRevision, EventBatch batch, boolean fragment) {
+        ResponseBuffer buffer = buffer();
+        encoder.events(buffer, watchId, head(headerRevision), batch, fragment);
+        if (buffer.length() >= FLUSH_BYTES) {
+            flush(); // so that the connection's other streams see the reduced capacity at once
+        }
+    }
+
+    private EventHead head(long revision) {
+        EventHead current = head;
+        if (current == null || revision != headerRevision) {
+            headerRevision = revision;
+            current = encoder.head(revision);
+            head = current;
+        }
+        return current;
+    }
+
+    @Override
+    public @Nullable Consumer<EventBatch> newMeter() {
+        Consumer<ByteBuf> fields = call.newMeter();
+        meter = fields;
+        return fields == null ? null : batch -> fields.accept(Unpooled.wrappedBuffer(encoder.encodeEvents(batch)));
+    }
+
+    /** Pauses reading until the last chunk, because responses to further requests would have to wait. */
+    @Override
+    public void beginLong(long watchId, long headerRevision, boolean fragment, long eventBytes) {
+        flush();
+        chunked = new ChunkedEvents(watchId, head(headerRevision), fragment, Math.toIntExact(eventBytes), false);
+        call.read(false);
+    }
+
+    @Override
+    public boolean takesPart() {
+        if (!call.isWritable()) {
+            return false;
+        }
+        if (call.hasMemoryFor(CHUNK_BYTES)) {
+            return true;
+        }
+        if (!retryScheduled) {
+            retryScheduled = true;
+            CallTasks.retryLater(call, () -> {
+                retryScheduled = false;
+                stream.writable();
+                flush();
+            });
+        }
+        return false;
+    }
+
+    @Override
+    public void part(EventBatch batch, boolean last) {
+        ChunkedEvents current = Objects.requireNonNull(chunked);
+        if (current.fragment) {
+            flush();
+            encoder.events(buffer(), current.watchId, current.head, batch, !last);
+            send(drain(Objects.requireNonNull(out)));
+        } else {
+            ByteBuf part = call.buffer(EventHead.MAX_BYTES + Math.toIntExact(batch.encodedBytes()));
+            if (!current.started) {
+                encoder.head(part, current.watchId, current.head, current.eventBytes);
+                if (meter != null) {
+                    meter.accept(part.slice().skipBytes(ProtoEncoding.PREFIX_BYTES));
+                }
+            }
+            part.writeBytes(encoder.encodeEvents(batch));
+            call.sendPart(part, !current.started);
+        }
+        chunked = last ? null : current.asStarted();
+        if (last) {
+            while (!deferredResponses.isEmpty()) {
+                send(deferredResponses.remove());
+            }
+        }
+        if (last && call.isWritable()) {
+            call.read(true);
+        }
+    }
+
+    @Override
+    public int headerBytes(long revision) {
+        return encoder.headerBytes(revision);
+    }
+
+    @Override
+    public long queuedBytes() {
+        return call.queuedBytes();
+    }
+
+    @Override
+    public String client() {
+        SocketAddress address = call.remoteAddress();
+        return address instanceof InetSocketAddress inet ? NetUtil.toSocketAddressString(inet) : address.toString();
+    }
+
+    @Override
+    public void fail(Throwable cause) {
+        if (cause instanceof StalledClientException) {
+            LOG.atWarn()
+                    .addKeyValue("client", client())
+                    .log("closing watch stream; the client stalled in the middle of a chunked response");
+            finish(Status.UNAVAILABLE.withDescription(cause.getMessage())); // so that the client reconnects
+            return;
+        }
+        LOG.atError().setCause(cause).log("watch stream failed");
+        finish(Errors.status(cause, Status.INTERNAL.withDescription("watch stream failed: " + cause.getMessage())));
+    }
+
+    private ResponseBuffer buffer() {
+        ResponseBuffer current = out;
+        if (current != null && current.length() >= FLUSH_BYTES) {
+            flush();
+            current = out;
+        }
+        if (current == null) {
+            current = buffers.acquire();
+            out = current;
+        }
+        return current;
+    }
+
+    @Override
+    public void flush() {
+        ResponseBuffer buffer = out;
+        if (buffer == null) {
+            return;
+        }
+        Responses drain = drain(buffer);
+        if (chunked == null) {
+            send(drain);
+        } else {
+            deferredResponses.add(drain);
+        }
+    }
+
+    /** Moves the buffered responses into a network buffer. */
+    private Responses drain(ResponseBuffer buffer) {
+        out = null;
+        try {
+            ByteBuf bytes = call.buffer(buffer.length());
+            buffer.copyTo(bytes);
+            return new Responses(bytes, buffer.messages());
+        } finally {
+            buffers.release(buffer);
+        }
+    }
+
+    private void send(Responses responses) {
+        call.send(responses.bytes, responses.messages);
+    }
+}

@@ -1,0 +1,51 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.watch;
+
+import dev.nightjar.api.etcdserverpb.WatchGrpc;
+import dev.nightjar.core.watch.WatcherQuota;
+import dev.nightjar.server.node.Node;
+import dev.nightjar.server.rpc.Authorization;
+import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.RequestObserver;
+import dev.nightjar.server.rpc.Services;
+import dev.nightjar.server.rpc.watch.WatchEncoder.ResponseBuffer;
+import dev.nightjar.wire.RawCall;
+import io.netty.util.AttributeKey;
+import io.netty.util.concurrent.FastThreadLocal;
+
+/** The Watch service. Opens a {@link ServerWatchStream} for each call, on the watch shard of the call's event loop. */
+public final class WatchServer implements Services.Service {
+    /** The watcher quota that all streams of a connection share. */
+    private static final AttributeKey<WatcherQuota> WATCHERS = AttributeKey.valueOf(WatchServer.class, "watchers");
+
+    private final Node node;
+    private final WatchEncoder encoder;
+    private final RequestObserver observer;
+
+    private final FastThreadLocal<ResponseBuffer.Pool> buffers = new FastThreadLocal<>() {
+        @Override
+        protected ResponseBuffer.Pool initialValue() {
+            return new ResponseBuffer.Pool();
+        }
+    };
+
+    public WatchServer(Node node, HeaderWriter headers, RequestObserver observer) {
+        this.node = node;
+        this.encoder = new WatchEncoder(headers);
+        this.observer = observer;
+    }
+
+    @Override
+    public void register(Services registry) {
+        registry.bidirectional(WatchGrpc.getWatchMethod(), this::watch);
+    }
+
+    RawCall.Listener watch(RawCall call, Authorization authorization) {
+        WatcherQuota quota = call.ofConnection(WATCHERS, () -> new WatcherQuota(node.watchersPerConnection()));
+        return new ServerWatchStream(
+                call, encoder, buffers.get(), node.shardOf(call.loop()), quota, observer, authorization);
+    }
+}

@@ -1,0 +1,247 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.api.etcdserverpb.SnapshotResponse;
+import dev.nightjar.common.Throttle;
+import dev.nightjar.core.apply.Registries;
+import dev.nightjar.core.auth.LoginObserver;
+import dev.nightjar.core.backup.SnapshotFigures;
+import dev.nightjar.core.backup.SnapshotFile;
+import dev.nightjar.core.backup.StoreBackup;
+import dev.nightjar.core.bbolt.Database;
+import dev.nightjar.core.lease.LeaseTable;
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.server.TestStore;
+import dev.nightjar.server.rpc.ChunkedResponse;
+import dev.nightjar.server.rpc.FakeCall;
+import dev.nightjar.server.rpc.NoAuth;
+import io.grpc.Status;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.DefaultEventLoop;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+@Timeout(value = 300, unit = TimeUnit.SECONDS)
+final class SnapshotCallTest {
+    private static final int KEYS = 3000;
+    private static final ChunkedResponse.MinReadRate STRICT =
+            new ChunkedResponse.MinReadRate(TimeUnit.MILLISECONDS.toNanos(20), Long.MAX_VALUE);
+
+    @TempDir
+    Path directory;
+
+    private final DefaultEventLoop loop = new DefaultEventLoop();
+    private final FakeCall fake = new FakeCall(loop);
+    private final Queue<Runnable> work = new ArrayDeque<>();
+    private final LeaseTable leases = new LeaseTable();
+    private MvccStore store;
+    private boolean readersBusy;
+    private volatile boolean contended;
+    private int releases;
+
+    private final SnapshotCall.Permit permit = new SnapshotCall.Permit() {
+        @Override
+        public boolean isContended() {
+            return contended;
+        }
+
+        @Override
+        public void release(boolean complete, long nanos) {
+            releases++;
+        }
+    };
+
+    @BeforeEach
+    void open() throws IOException {
+        store = TestStore.open(directory, leases);
+        TestStore.fill(store, KEYS, "value".repeat(60));
+    }
+
+    @AfterEach
+    void close() throws Exception {
+        loop.shutdownGracefully(0, 1, TimeUnit.SECONDS).await();
+        store.close();
+    }
+
+    private SnapshotCall start(ChunkedResponse.MinReadRate minReadRate) throws Exception {
+        SnapshotCall call = call(minReadRate);
+        onLoop(() -> call.onMessage(Unpooled.EMPTY_BUFFER));
+        return call;
+    }
+
+    /** Returns a call that has not received its request. */
+    private SnapshotCall call(ChunkedResponse.MinReadRate minReadRate) {
+        return new SnapshotCall(
+                fake,
+                NoAuth.INSTANCE,
+                task -> {
+                    if (readersBusy) {
+                        throw new RejectedExecutionException("busy");
+                    }
+                    work.add(task);
+                },
+                () -> StoreBackup.take(store, new Registries(store, leases, LoginObserver.NONE)),
+                minReadRate,
+                permit,
+                Throttle.DEFAULT_MAX_DELAY,
+                store::publishedRevision);
+    }
+
+    private void onLoop(Runnable task) throws Exception {
+        loop.submit(task).get();
+    }
+
+    /** Runs the next step and its continuation on the event loop. */
+    private void step() throws Exception {
+        work.remove().run();
+        onLoop(() -> {});
+    }
+
+    /** Runs all remaining steps. */
+    private void finish() throws Exception {
+        while (fake.finalStatus == null) {
+            while (loop.submit(work::isEmpty).get()) {
+                Thread.onSpinWait();
+            }
+            step();
+        }
+    }
+
+    private void measure() throws Exception {
+        while (fake.messages.isEmpty() && !work.isEmpty()) {
+            step();
+        }
+    }
+
+    private long keysSent() throws IOException {
+        ByteArrayOutputStream file = new ByteArrayOutputStream();
+        for (byte[] message : fake.messages) {
+            SnapshotResponse.parseFrom(message).getBlob().writeTo(file);
+        }
+        MemorySegment database = SnapshotFile.checked(MemorySegment.ofArray(file.toByteArray()));
+        return SnapshotFigures.read(Database.open(database)).keys();
+    }
+
+    @Test
+    void messages_are_generated_only_while_the_call_is_writable() throws Exception {
+        fake.writable = false;
+        SnapshotCall call = start(ChunkedResponse.MinReadRate.DEFAULT);
+        measure();
+        assertThat(work).as("steps while the call is not writable").isEmpty();
+        fake.writable = true;
+        onLoop(call::onWritable);
+        finish();
+        assertThat(fake.finalStatus).isEqualTo(Status.OK);
+        assertThat(releases).isEqualTo(1);
+        assertThat(keysSent()).isEqualTo(KEYS);
+        assertThat(fake.buffers).allMatch(buffer -> buffer.refCnt() == 0);
+        TestStore.fill(store, KEYS, "new");
+        assertThat(TestStore.compact(store)).isTrue();
+    }
+
+    @Test
+    void cancellation_releases_the_pinned_revision() throws Exception {
+        SnapshotCall call = start(ChunkedResponse.MinReadRate.DEFAULT);
+        step();
+        TestStore.fill(store, KEYS, "new");
+        assertThat(TestStore.compact(store)).isFalse();
+        onLoop(() -> call.onCancel(Status.CANCELLED));
+        assertThat(TestStore.compact(store)).as("while a step is running").isFalse();
+        step();
+        assertThat(TestStore.compact(store)).isTrue();
+        assertThat(work).isEmpty();
+        assertThat(releases).isEqualTo(1);
+    }
+
+    @Test
+    void stalled_client_is_disconnected_when_it_blocks_compaction() throws Exception {
+        var _ = start(STRICT);
+        fake.writable = false;
+        measure();
+        assertThat(loop.schedule(() -> fake.finalStatus == null, 100, TimeUnit.MILLISECONDS)
+                        .get())
+                .as("a stalled client is tolerated while it blocks nothing")
+                .isTrue();
+        TestStore.fill(store, KEYS, "new");
+        var _ = TestStore.compact(store); // stops at the pinned revision
+        awaitEnd();
+        assertThat(fake.finalStatus).isEqualTo(ChunkedResponse.TOO_SLOW);
+        assertThat(TestStore.compact(store)).isTrue();
+    }
+
+    private void awaitEnd() throws Exception {
+        while (loop.submit(() -> fake.finalStatus == null).get()) {
+            Thread.onSpinWait();
+        }
+    }
+
+    @Test
+    void stalled_client_is_disconnected_when_it_blocks_other_snapshots() throws Exception {
+        var _ = start(STRICT);
+        fake.writable = false;
+        measure();
+        contended = true;
+        awaitEnd();
+        assertThat(fake.finalStatus).isEqualTo(SnapshotCall.BLOCKS_OTHERS);
+        assertThat(releases).isEqualTo(1);
+        TestStore.fill(store, KEYS, "new");
+        assertThat(TestStore.compact(store)).isTrue();
+    }
+
+    @Test
+    void client_that_sends_no_request_is_disconnected_when_it_blocks_others() throws Exception {
+        var _ = call(STRICT);
+        contended = true;
+        awaitEnd();
+        assertThat(fake.finalStatus).isEqualTo(SnapshotCall.BLOCKS_OTHERS);
+        assertThat(releases).isEqualTo(1);
+    }
+
+    @Test
+    void running_snapshot_waits_for_memory_and_readers_but_a_new_one_is_rejected() throws Exception {
+        var _ = start(ChunkedResponse.MinReadRate.DEFAULT);
+        fake.hasMemory = false;
+        measure();
+        assertThat(loop.schedule(work::isEmpty, 100, TimeUnit.MILLISECONDS).get())
+                .isTrue();
+        readersBusy = true;
+        fake.hasMemory = true;
+        assertThat(loop.schedule(work::isEmpty, 100, TimeUnit.MILLISECONDS).get())
+                .isTrue();
+        readersBusy = false;
+        finish();
+        assertThat(keysSent()).isEqualTo(KEYS);
+        FakeCall other = new FakeCall(loop);
+        SnapshotCall rejected = new SnapshotCall(
+                other,
+                NoAuth.INSTANCE,
+                task -> {
+                    throw new RejectedExecutionException("busy");
+                },
+                () -> {
+                    throw new IllegalStateException("must not be opened");
+                },
+                STRICT,
+                permit,
+                Throttle.DEFAULT_MAX_DELAY,
+                store::publishedRevision);
+        onLoop(() -> rejected.onMessage(Unpooled.EMPTY_BUFFER));
+        assertThat(other.status().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
+    }
+}

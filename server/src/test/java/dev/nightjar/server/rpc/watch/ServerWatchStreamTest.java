@@ -1,0 +1,176 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.rpc.watch;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.api.etcdserverpb.WatchRequest;
+import dev.nightjar.api.etcdserverpb.WatchResponse;
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.WriteTxn;
+import dev.nightjar.core.watch.WatchEnvironment;
+import dev.nightjar.core.watch.WatchObserver;
+import dev.nightjar.core.watch.WatchShard;
+import dev.nightjar.core.watch.WatchableStore;
+import dev.nightjar.core.watch.WatcherQuota;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.server.TestStore;
+import dev.nightjar.server.rpc.FakeCall;
+import dev.nightjar.server.rpc.HeaderWriter;
+import dev.nightjar.server.rpc.NoAuth;
+import dev.nightjar.server.rpc.NoopRequestObserver;
+import dev.nightjar.server.rpc.watch.WatchEncoder.ResponseBuffer;
+import io.grpc.Status;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SplittableRandom;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Two streams on one event loop, which share a buffer pool. */
+final class ServerWatchStreamTest {
+    @TempDir
+    Path directory;
+
+    private final List<Runnable> loop = new ArrayList<>();
+    private final WatchEncoder encoder = new WatchEncoder(new HeaderWriter(1, 2, () -> 3));
+    private final ResponseBuffer.Pool buffers = new ResponseBuffer.Pool();
+    private final FakeCall first = new FakeCall();
+    private final FakeCall second = new FakeCall();
+    private MvccStore store;
+    private WatchableStore watches;
+    private WatchShard shard;
+
+    @BeforeEach
+    void open() throws IOException {
+        store = TestStore.open(directory);
+        watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE);
+        shard = watches.openShard(
+                new WatchEnvironment(loop::add, Runnable::run, (task, nanos) -> {}, () -> 0, new SplittableRandom(1)));
+    }
+
+    @AfterEach
+    void close() throws IOException {
+        store.close();
+    }
+
+    private void watch(FakeCall call, String key) {
+        var stream = new ServerWatchStream(
+                call, encoder, buffers, shard, new WatcherQuota(10), new NoopRequestObserver(), NoAuth.INSTANCE);
+        WatchRequest request = WatchRequest.newBuilder()
+                .setCreateRequest(WatchCreateRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)))
+                .build();
+        stream.onMessage(Unpooled.wrappedBuffer(request.toByteArray()));
+    }
+
+    private void put(String... keys) throws IOException {
+        WriteTxn txn = store.begin();
+        for (String key : keys) {
+            txn.put(key.getBytes(StandardCharsets.UTF_8), ByteBuffer.allocate(10), 0);
+        }
+        txn.end();
+        publish();
+    }
+
+    private void publish() throws IOException {
+        watches.append(store.commit(1, 1));
+        store.publish();
+        watches.wake();
+        while (!loop.isEmpty()) {
+            loop.removeFirst().run();
+        }
+    }
+
+    /** Returns the keys of all events, skipping the creation response. */
+    private static List<String> events(FakeCall call) throws InvalidProtocolBufferException {
+        List<String> keys = new ArrayList<>();
+        for (byte[] message : call.messages.subList(1, call.messages.size())) {
+            WatchResponse.parseFrom(message)
+                    .getEventsList()
+                    .forEach(event -> keys.add(event.getKv().getKey().toStringUtf8()));
+        }
+        return keys;
+    }
+
+    @Test
+    void each_stream_receives_only_its_events() throws IOException {
+        watch(first, "a");
+        watch(second, "b");
+        put("a", "b");
+        put("b");
+        assertThat(events(first)).containsExactly("a");
+        assertThat(events(second)).containsExactly("b", "b");
+        assertThat(first.buffers).allMatch(buffer -> buffer.refCnt() == 0);
+    }
+
+    @Test
+    void send_failure_closes_only_that_stream() throws IOException {
+        watch(first, "a");
+        watch(second, "b");
+        first.failOnSend = true;
+        put("a", "b");
+        put("a", "b");
+        assertThat(first.status().getCode()).isEqualTo(Status.Code.INTERNAL);
+        assertThat(events(first)).isEmpty();
+        assertThat(events(second)).containsExactly("b", "b");
+        assertThat(first.buffers).allMatch(buffer -> buffer.refCnt() == 0);
+    }
+
+    @Test
+    void allocation_failure_closes_only_that_stream() throws IOException {
+        watch(first, "a");
+        watch(second, "b");
+        first.canAllocate = false;
+        put("a", "b");
+        put("a", "b");
+        assertThat(first.status().getCode()).isEqualTo(Status.Code.INTERNAL);
+        assertThat(events(second)).containsExactly("b", "b");
+    }
+
+    /** Simulates a connection with capacity for one large event. */
+    @Test
+    void large_event_is_flushed_before_the_next_stream_is_served() throws IOException {
+        List<FakeCall> calls = new ArrayList<>();
+        for (int i = 0; i < 2; i++) {
+            calls.add(new FakeCall() {
+                @Override
+                public boolean isWritable() {
+                    return calls.stream().allMatch(call -> call.messages.size() <= 1);
+                }
+            });
+            watch(calls.get(i), "a");
+        }
+        WriteTxn txn = store.begin();
+        txn.put("a".getBytes(StandardCharsets.UTF_8), ByteBuffer.allocate(100_000), 0);
+        txn.end();
+        publish();
+        assertThat(calls).extracting(call -> call.messages.size()).containsExactlyInAnyOrder(1, 2);
+    }
+
+    @Test
+    void pooled_buffers_are_reused_and_empty() {
+        ResponseBuffer one = buffers.acquire();
+        assertThat(buffers.acquire()).isNotSameAs(one);
+        one.ensureWritable(100);
+        one.add(50);
+        buffers.release(one);
+        assertThat(buffers.acquire()).isSameAs(one);
+        ByteBuf out = Unpooled.buffer();
+        one.copyTo(out);
+        assertThat(out.isReadable()).isFalse();
+        assertThat(one.messages()).isZero();
+    }
+}
