@@ -4,17 +4,17 @@
  */
 package dev.nightjar.wire;
 
-import io.netty.channel.Channel;
+import io.netty.bootstrap.Bootstrap;
+import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.DefaultChannelId;
 import io.netty.channel.EventLoop;
-import io.netty.channel.EventLoopGroup;
 import io.netty.channel.IoEventLoop;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
-import io.netty.channel.ServerChannel;
 import io.netty.channel.SingleThreadIoEventLoop;
 import io.netty.channel.epoll.Epoll;
+import io.netty.channel.epoll.EpollChannelOption;
 import io.netty.channel.epoll.EpollDomainSocketChannel;
 import io.netty.channel.epoll.EpollIoHandler;
 import io.netty.channel.epoll.EpollServerDomainSocketChannel;
@@ -53,6 +53,9 @@ public final class EventLoops implements AutoCloseable {
     /** Short, because a DNS lookup cannot be interrupted and is not worth waiting for. */
     private static final long BLOCKING_CLOSE_TIMEOUT_SECONDS = 1;
 
+    /** The TCP keepalive interval; detects an unreachable client within minutes. */
+    private static final int TCP_KEEPALIVE_SECONDS = 15;
+
     private final MultiThreadIoEventLoopGroup group;
     private final List<EventLoop> all;
     private final boolean epoll;
@@ -77,7 +80,7 @@ public final class EventLoops implements AutoCloseable {
 
     private static boolean canUseEpoll() {
         try {
-            return EventLoops.isNativeAccessEnabled() && Epoll.isAvailable();
+            return isNativeAccessEnabled() && Epoll.isAvailable();
         } catch (NoClassDefFoundError e) { // the embedded jar has no epoll classes
             return false;
         }
@@ -110,40 +113,47 @@ public final class EventLoops implements AutoCloseable {
         thread.start();
     }
 
-    public EventLoopGroup group() {
-        return group;
-    }
-
-    public boolean isEpoll() {
-        return epoll;
-    }
-
-    /** Returns the channel type for listening on an address. */
-    public Class<? extends ServerChannel> serverChannel(SocketAddress address) {
+    /**
+     * Returns a bootstrap for listening on an address with the transport of these event loops.
+     *
+     * @param reusePort whether to set {@code SO_REUSEPORT} on a TCP socket
+     */
+    public ServerBootstrap newServerBootstrap(SocketAddress address, boolean reusePort) {
+        var bootstrap = new ServerBootstrap().group(group, group).localAddress(nativeAddress(address));
         if (address instanceof DomainSocketAddress) {
-            return epoll ? EpollServerDomainSocketChannel.class : NioServerDomainSocketChannel.class;
+            return bootstrap.channel(epoll ? EpollServerDomainSocketChannel.class : NioServerDomainSocketChannel.class);
         }
-        return epoll ? EpollServerSocketChannel.class : NioServerSocketChannel.class;
+        bootstrap
+                .channel(epoll ? EpollServerSocketChannel.class : NioServerSocketChannel.class)
+                .childOption(ChannelOption.TCP_NODELAY, true)
+                .childOption(ChannelOption.SO_KEEPALIVE, true);
+        if (reusePort) {
+            bootstrap.option(
+                    epoll ? UnixChannelOption.SO_REUSEPORT : NioChannelOption.of(StandardSocketOptions.SO_REUSEPORT),
+                    true);
+        }
+        if (epoll) {
+            bootstrap
+                    .childOption(EpollChannelOption.TCP_KEEPIDLE, TCP_KEEPALIVE_SECONDS)
+                    .childOption(EpollChannelOption.TCP_KEEPINTVL, TCP_KEEPALIVE_SECONDS);
+        }
+        return bootstrap;
     }
 
-    /** Returns the channel type for connecting to an address. */
-    public Class<? extends Channel> clientChannel(SocketAddress address) {
+    /** Returns a bootstrap for connecting to a resolved address from one of these event loops. */
+    public Bootstrap newBootstrap(EventLoop loop, SocketAddress address) {
+        var bootstrap = new Bootstrap().group(loop).disableResolver().remoteAddress(nativeAddress(address));
         if (address instanceof DomainSocketAddress) {
-            return epoll ? EpollDomainSocketChannel.class : NioDomainSocketChannel.class;
+            return bootstrap.channel(epoll ? EpollDomainSocketChannel.class : NioDomainSocketChannel.class);
         }
-        return epoll ? EpollSocketChannel.class : NioSocketChannel.class;
+        return bootstrap.channel(epoll ? EpollSocketChannel.class : NioSocketChannel.class);
     }
 
-    /** Converts an address for the transport in use; NIO needs the JDK's type for Unix domain sockets. */
-    public SocketAddress nativeAddress(SocketAddress address) {
+    /** NIO needs the JDK's address type for Unix domain sockets. */
+    private SocketAddress nativeAddress(SocketAddress address) {
         return address instanceof DomainSocketAddress unix && !epoll
                 ? UnixDomainSocketAddress.of(unix.path())
                 : address;
-    }
-
-    /** Returns the transport's {@code SO_REUSEPORT} option. */
-    public ChannelOption<Boolean> reusePortOption() {
-        return epoll ? UnixChannelOption.SO_REUSEPORT : NioChannelOption.of(StandardSocketOptions.SO_REUSEPORT);
     }
 
     /** Closes all connections abruptly and stops the threads. Waits for them unless called on an event loop. */

@@ -21,9 +21,9 @@ public interface HttpCall extends CallConnection {
     void read();
 
     /**
-     * Returns an empty reservation for the parts of the request that the listener keeps. The caller releases it.
+     * Returns an empty reservation for request data that the listener buffers. The caller must release it.
      *
-     * @param onEvicted runs on the event loop when the {@link RequestBudget} takes the memory back
+     * @param onEvicted runs on the event loop if the {@link RequestBudget} evicts the reservation
      */
     RequestBudget.Reservation reserve(Runnable onEvicted);
 
@@ -40,9 +40,9 @@ public interface HttpCall extends CallConnection {
 
     /**
      * Like {@link #send}, for a response without a content-length. If it {@linkplain #isChunked is chunked}, each line
-     * with its line break is exactly one chunk, even a line that takes several calls.
+     * with its line break becomes exactly one chunk, even if it spans several calls.
      *
-     * @param missingBytes how many bytes of the last line are still to come; 0 if {@code lines} ends with a line break
+     * @param missingBytes how many bytes of the last line will follow, or 0 if {@code lines} ends with a line break
      */
     default void sendLines(ByteBuf lines, long missingBytes) {
         send(lines);

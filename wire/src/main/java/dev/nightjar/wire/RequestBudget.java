@@ -70,7 +70,7 @@ public final class RequestBudget {
     /** Enough for a few requests of typical size. */
     private static final long SMALL_REQUEST_BYTES = 16 << 10;
 
-    /** Caps the weight of idle time, or an old idle connection would be evicted before a new huge one. */
+    /** Caps the weight of idle time; otherwise a small idle connection would be evicted before a huge new one. */
     private static final long MAX_IDLE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     /** A request up to this size is covered by {@link #CALL_BYTES}. */
@@ -207,7 +207,7 @@ public final class RequestBudget {
         }
     }
 
-    /** Memory that is reserved for one purpose and evicted as a whole. Used on the connection's event loop. */
+    /** Memory that is reserved for one purpose and evicted as a whole. Confined to the connection's event loop. */
     public final class Reservation {
         private final Account account;
         private final Runnable onEvicted;

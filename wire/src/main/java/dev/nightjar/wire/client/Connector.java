@@ -5,7 +5,6 @@
 package dev.nightjar.wire.client;
 
 import dev.nightjar.wire.EventLoops;
-import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
@@ -158,10 +157,7 @@ final class Connector {
         if (connected.isDone()) {
             return;
         }
-        ChannelFuture attempt = new Bootstrap()
-                .group(eventLoop)
-                .channel(loops.clientChannel(address))
-                .disableResolver()
+        ChannelFuture attempt = loops.newBootstrap(eventLoop, address)
                 .handler(new ChannelInboundHandlerAdapter() {
                     @Override
                     public void channelActive(ChannelHandlerContext ctx) {
@@ -172,7 +168,7 @@ final class Connector {
                         }
                     }
                 })
-                .connect(loops.nativeAddress(address));
+                .connect();
         pending.add(attempt.channel());
         attempt.addListener(done -> {
             if (!done.isSuccess()) {

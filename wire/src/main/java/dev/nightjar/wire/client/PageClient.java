@@ -41,12 +41,12 @@ public final class PageClient {
     public record Page(int status, HttpHeaders headers, String body) {}
 
     /**
-     * @param resolver runs blocking DNS lookups
+     * @param dnsExecutor runs blocking DNS lookups
      * @param maxBodyBytes the maximum size of a response body
      */
-    public PageClient(EventLoops loops, Executor resolver, int maxBodyBytes) {
+    public PageClient(EventLoops loops, Executor dnsExecutor, int maxBodyBytes) {
         this.loops = loops;
-        this.resolver = new Resolver(resolver);
+        this.resolver = new Resolver(dnsExecutor);
         this.maxBodyBytes = maxBodyBytes;
     }
 

@@ -50,13 +50,13 @@ public final class StreamClient {
     public record Limits(int maxMessageBytes, Duration openTimeout, Duration pingInterval) {}
 
     /**
-     * Whom to call.
+     * The server and the method to call.
      *
-     * @param address unresolved, if there is only a name
+     * @param address may be unresolved
      * @param fullMethod {@code package.Service/Name}
-     * @param tls null for plaintext; it must offer {@code h2}, as {@code WireTls.alpn} does
-     * @param attempt counts earlier failures, so that each address of a name gets its turn to be tried first
-     * @param fallback is tried after the addresses of a name, also if the name does not resolve
+     * @param tls null for plaintext; must offer {@code h2}, as {@code WireTls.alpn} does
+     * @param attempt the number of earlier failures, which rotates the order of the resolved addresses
+     * @param fallback tried after the resolved addresses, or if the name does not resolve
      */
     public record Target(
             SocketAddress address,
@@ -80,10 +80,10 @@ public final class StreamClient {
         }
     }
 
-    /** @param resolver runs blocking DNS lookups */
-    public StreamClient(EventLoops loops, Executor resolver, Limits limits) {
+    /** @param dnsExecutor runs blocking DNS lookups */
+    public StreamClient(EventLoops loops, Executor dnsExecutor, Limits limits) {
         this.loops = loops;
-        this.resolver = new Resolver(resolver);
+        this.resolver = new Resolver(dnsExecutor);
         this.limits = limits;
     }
 
@@ -132,7 +132,7 @@ public final class StreamClient {
             return;
         }
         SslHandler handler = tls.newHandler(channel.alloc(), target.host(), target.port());
-        handler.setHandshakeTimeoutMillis(0); // covered by the open timeout
+        handler.setHandshakeTimeoutMillis(0); // the open timeout applies instead
         // Adding the TLS handler starts the handshake, so the ALPN handler must be added first.
         channel.pipeline().addLast(new AlpnHandler(connection)).addFirst(handler);
     }

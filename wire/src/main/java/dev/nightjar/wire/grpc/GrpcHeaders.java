@@ -12,22 +12,26 @@ import io.netty.handler.codec.http2.ReadOnlyHttp2Headers;
 import io.netty.util.AsciiString;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
+import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.stream.IntStream;
 
 /** Encodes and decodes gRPC's HTTP/2 headers: content type, timeout, status and custom metadata. */
 public final class GrpcHeaders {
 
     public static final AsciiString CONTENT_TYPE = AsciiString.cached("content-type");
     public static final AsciiString GRPC = AsciiString.cached("application/grpc");
-    public static final AsciiString TIMEOUT = AsciiString.cached("grpc-timeout");
-    public static final AsciiString ENCODING = AsciiString.cached("grpc-encoding");
-    static final AsciiString ACCEPT_ENCODING = AsciiString.cached("grpc-accept-encoding");
+    static final AsciiString TIMEOUT = AsciiString.cached("grpc-timeout");
+    static final AsciiString ENCODING = AsciiString.cached("grpc-encoding");
+    private static final AsciiString ACCEPT_ENCODING = AsciiString.cached("grpc-accept-encoding");
     public static final AsciiString STATUS = AsciiString.cached("grpc-status");
     public static final AsciiString MESSAGE = AsciiString.cached("grpc-message");
-    public static final AsciiString GZIP = AsciiString.cached("gzip");
-    public static final AsciiString IDENTITY = AsciiString.cached("identity");
-    static final AsciiString SUPPORTED_ENCODINGS = AsciiString.cached("gzip,identity");
+    static final AsciiString GZIP = AsciiString.cached("gzip");
+    static final AsciiString IDENTITY = AsciiString.cached("identity");
+    private static final AsciiString SUPPORTED_ENCODINGS = AsciiString.cached("gzip,identity");
     public static final AsciiString POST = AsciiString.cached("POST");
 
     /** Returned by {@link #parseTimeoutNanos} for an invalid value. */
@@ -35,16 +39,18 @@ public final class GrpcHeaders {
 
     private static final AsciiString OK_200 = AsciiString.cached("200");
 
-    public static final Http2Headers RESPONSE_HEADERS =
-            ReadOnlyHttp2Headers.serverHeaders(false, OK_200, CONTENT_TYPE, GRPC);
+    static final Http2Headers RESPONSE_HEADERS = ReadOnlyHttp2Headers.serverHeaders(false, OK_200, CONTENT_TYPE, GRPC);
 
-    public static final Http2Headers GZIP_RESPONSE_HEADERS =
+    static final Http2Headers GZIP_RESPONSE_HEADERS =
             ReadOnlyHttp2Headers.serverHeaders(false, OK_200, CONTENT_TYPE, GRPC, ENCODING, GZIP);
 
-    static final Http2Headers OK_TRAILERS = ReadOnlyHttp2Headers.trailers(false, STATUS, AsciiString.cached("0"));
+    private static final Http2Headers OK_TRAILERS =
+            ReadOnlyHttp2Headers.trailers(false, STATUS, AsciiString.cached("0"));
 
-    private static final AsciiString[] CODES = codes();
-    private static final char[] HEX = "0123456789ABCDEF".toCharArray();
+    private static final List<AsciiString> CODES = IntStream.range(0, Status.Code.values().length)
+            .mapToObj(code -> AsciiString.cached(Integer.toString(code)))
+            .toList();
+    private static final HexFormat HEX = HexFormat.of().withUpperCase();
 
     private static final int MAX_TIMEOUT_DIGITS = 8;
 
@@ -63,7 +69,7 @@ public final class GrpcHeaders {
     private GrpcHeaders() {}
 
     /** Returns whether a content type is gRPC, with or without a message format suffix. gRPC-Web does not match. */
-    public static boolean isGrpc(CharSequence contentType) {
+    static boolean isGrpc(CharSequence contentType) {
         int length = GRPC.length();
         if (contentType.length() < length || !AsciiString.regionMatches(contentType, true, 0, GRPC, 0, length)) {
             return false;
@@ -76,7 +82,7 @@ public final class GrpcHeaders {
     }
 
     /** Returns the response headers with custom metadata. */
-    public static Http2Headers responseHeaders(boolean gzip, Metadata metadata) {
+    static Http2Headers responseHeaders(boolean gzip, Metadata metadata) {
         if (metadata.keys().isEmpty()) {
             return gzip ? GZIP_RESPONSE_HEADERS : RESPONSE_HEADERS;
         }
@@ -89,7 +95,7 @@ public final class GrpcHeaders {
     }
 
     /** Returns the trailers that end a response. */
-    public static Http2Headers trailers(Status status, Metadata trailers) {
+    static Http2Headers trailers(Status status, Metadata trailers) {
         if (status.isOk() && status.getDescription() == null && trailers.keys().isEmpty()) {
             return OK_TRAILERS;
         }
@@ -97,7 +103,7 @@ public final class GrpcHeaders {
     }
 
     /** Returns the single header block of a Trailers-Only response. */
-    public static Http2Headers trailersOnly(int httpStatus, Status status, Metadata trailers) {
+    static Http2Headers trailersOnly(int httpStatus, Status status, Metadata trailers) {
         Http2Headers headers = new DefaultHttp2Headers(false)
                 .status(AsciiString.of(Integer.toString(httpStatus)))
                 .set(CONTENT_TYPE, GRPC);
@@ -105,7 +111,7 @@ public final class GrpcHeaders {
     }
 
     private static Http2Headers addStatus(Http2Headers headers, Status status, Metadata trailers) {
-        headers.set(STATUS, CODES[status.getCode().value()]);
+        headers.set(STATUS, CODES.get(status.getCode().value()));
         String description = status.getDescription();
         if (description != null) {
             headers.set(MESSAGE, percentEncode(description));
@@ -118,28 +124,24 @@ public final class GrpcHeaders {
     }
 
     /** Percent-encodes the UTF-8 bytes of a status message, except for printable ASCII other than {@code %}. */
-    public static CharSequence percentEncode(String text) {
+    static CharSequence percentEncode(String text) {
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
         var out = new StringBuilder(bytes.length + 16);
         for (byte b : bytes) {
             if (b >= ' ' && b <= '~' && b != '%') {
                 out.append((char) b);
             } else {
-                out.append('%').append(HEX[(b >> 4) & 0xf]).append(HEX[b & 0xf]);
+                HEX.toHexDigits(out.append('%'), b);
             }
         }
         return AsciiString.of(out);
     }
 
-    private static AsciiString[] codes() {
-        var codes = new AsciiString[Status.Code.values().length];
-        for (int i = 0; i < codes.length; i++) {
-            codes[i] = AsciiString.cached(Integer.toString(i));
-        }
-        return codes;
-    }
-
-    /** Nanoseconds, at most {@link Long#MAX_VALUE}, or {@link #MALFORMED_TIMEOUT}. */
+    /**
+     * Parses a {@code grpc-timeout} value, which is up to eight digits followed by a unit.
+     *
+     * @return nanoseconds, saturated at {@link Long#MAX_VALUE}, or {@link #MALFORMED_TIMEOUT}
+     */
     public static long parseTimeoutNanos(CharSequence text) {
         int digits = text.length() - 1;
         if (digits < 1 || digits > MAX_TIMEOUT_DIGITS) {
@@ -208,39 +210,30 @@ public final class GrpcHeaders {
         }
     }
 
-    public static void writeMetadata(Metadata metadata, Http2Headers headers) {
+    private static void writeMetadata(Metadata metadata, Http2Headers headers) {
         for (String name : metadata.keys()) {
             if (RESERVED.contains(name)) {
                 continue;
             }
+            AsciiString key = AsciiString.of(name);
             if (name.endsWith(Metadata.BINARY_HEADER_SUFFIX)) {
-                var values = metadata.getAll(Metadata.Key.of(name, Metadata.BINARY_BYTE_MARSHALLER));
-                if (values != null) {
-                    for (byte[] value : values) {
-                        headers.add(
-                                AsciiString.of(name),
-                                Base64.getEncoder().withoutPadding().encodeToString(value));
-                    }
+                for (byte[] value : values(metadata, Metadata.Key.of(name, Metadata.BINARY_BYTE_MARSHALLER))) {
+                    headers.add(key, Base64.getEncoder().withoutPadding().encodeToString(value));
                 }
             } else {
-                var values = metadata.getAll(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER));
-                if (values != null) {
-                    for (String value : values) {
-                        headers.add(AsciiString.of(name), value);
-                    }
-                }
+                headers.add(key, values(metadata, Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER)));
             }
         }
     }
 
+    private static <T> Iterable<T> values(Metadata metadata, Metadata.Key<T> key) {
+        return Objects.requireNonNullElse(metadata.getAll(key), List.of());
+    }
+
     private static boolean isMetadataKey(String name) {
-        for (int i = 0; i < name.length(); i++) {
-            char c = name.charAt(i);
-            boolean valid = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
-            if (!valid) {
-                return false;
-            }
-        }
-        return !name.isEmpty();
+        return !name.isEmpty()
+                && name.chars()
+                        .allMatch(c ->
+                                (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.');
     }
 }

@@ -6,6 +6,7 @@ package dev.nightjar.wire.grpc;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
+import io.netty.util.ReferenceCountUtil;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,7 +19,7 @@ public final class MessageDeframer {
 
     public static final int PREFIX_BYTES = 5;
 
-    /** Limits what is allocated on the strength of a length prefix alone. */
+    /** Limits how much is allocated before the announced bytes have arrived. */
     private static final int MAX_PREALLOCATED_BYTES = 64 * 1024;
 
     /** Receives the messages. */
@@ -46,14 +47,12 @@ public final class MessageDeframer {
 
     /** Returns the number of buffered bytes. */
     int pendingBytes() {
-        ByteBuf buffer = pending;
-        return buffer == null ? 0 : buffer.readableBytes();
+        return pending == null ? 0 : pending.readableBytes();
     }
 
-    /** Returns the memory of the buffer that holds the pending bytes. */
+    /** Returns the capacity of the buffer that holds the pending bytes. */
     int capacity() {
-        ByteBuf buffer = pending;
-        return buffer == null ? 0 : buffer.capacity();
+        return pending == null ? 0 : pending.capacity();
     }
 
     /** Returns whether a delivery is in progress further up the stack. */
@@ -85,13 +84,12 @@ public final class MessageDeframer {
 
     /** Delivers buffered messages while the listener is ready. Has no effect during a delivery. */
     void resume() {
-        ByteBuf buffer = pending;
-        if (delivering || buffer == null) {
+        if (delivering || pending == null) {
             return;
         }
         delivering = true;
         try {
-            deliverAll(buffer);
+            deliverAll(pending);
             releaseIfEmpty();
         } finally {
             delivering = false;
@@ -174,14 +172,12 @@ public final class MessageDeframer {
         if (!data.isReadable()) {
             return;
         }
-        ByteBuf buffer = pending;
-        if (buffer == null) {
-            buffer = alloc.directBuffer(initialCapacity(data));
-            pending = buffer;
-        } else if (buffer.refCnt() == 1) {
-            buffer.discardSomeReadBytes();
+        if (pending == null) {
+            pending = alloc.directBuffer(initialCapacity(data));
+        } else if (pending.refCnt() == 1) { // otherwise the listener has retained a slice
+            pending.discardSomeReadBytes();
         }
-        buffer.writeBytes(data);
+        pending.writeBytes(data);
     }
 
     private static int initialCapacity(ByteBuf data) {
@@ -194,17 +190,13 @@ public final class MessageDeframer {
     }
 
     private void releaseIfEmpty() {
-        ByteBuf buffer = pending;
-        if (buffer != null && (closed || !buffer.isReadable())) {
+        if (pending != null && (closed || !pending.isReadable())) {
             release();
         }
     }
 
     private void release() {
-        ByteBuf buffer = pending;
-        if (buffer != null) {
-            pending = null;
-            buffer.release();
-        }
+        ReferenceCountUtil.release(pending);
+        pending = null;
     }
 }

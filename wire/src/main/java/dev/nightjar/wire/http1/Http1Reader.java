@@ -32,7 +32,7 @@ final class Http1Reader {
     void readWithTimeout() {
         cancelTimeout();
         long timeoutNanos = connection.config().tuning().headerTimeout().toNanos();
-        timeout = connection.schedule(connection.channel()::close, timeoutNanos);
+        timeout = connection.schedule(this::close, timeoutNanos);
         readAfterPoll();
     }
 
@@ -84,5 +84,9 @@ final class Http1Reader {
     private void read() {
         state = State.READING;
         connection.channel().read();
+    }
+
+    private void close() {
+        var _ = connection.channel().close();
     }
 }

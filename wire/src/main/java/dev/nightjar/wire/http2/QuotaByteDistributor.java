@@ -9,6 +9,7 @@ import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.handler.codec.http2.Http2Stream;
 import io.netty.handler.codec.http2.StreamByteDistributor;
 import io.netty.handler.codec.http2.UniformStreamByteDistributor;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Without the limit, a client that reads as fast as the server writes would occupy the event loop for the whole of a
  * large response and delay all requests that arrive in the meantime, including its own.
  */
-public final class QuotaByteDistributor implements StreamByteDistributor {
+final class QuotaByteDistributor implements StreamByteDistributor {
 
     /** One frame per stream, round-robin. */
     private static final int STREAM_CHUNK_BYTES = 16 * 1024;
@@ -75,9 +76,6 @@ public final class QuotaByteDistributor implements StreamByteDistributor {
 
     private void writeCounted(Http2Stream stream, int bytes) {
         remainingBytes -= bytes;
-        Writer current = target;
-        if (current != null) {
-            current.write(stream, bytes);
-        }
+        Objects.requireNonNull(target).write(stream, bytes);
     }
 }

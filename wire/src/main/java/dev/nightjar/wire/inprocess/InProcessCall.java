@@ -141,7 +141,7 @@ final class InProcessCall implements RawCall {
     }
 
     @Override
-    public void sendPart(ByteBuf part, boolean factory) {
+    public void sendPart(ByteBuf part, boolean first) {
         append(part);
     }
 

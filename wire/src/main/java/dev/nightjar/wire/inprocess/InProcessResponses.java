@@ -71,9 +71,9 @@ public final class InProcessResponses {
     }
 
     /** Makes the call unwritable (true) or lifts that restriction (false). */
-    public void pause(boolean setPaused) {
+    public void pause(boolean value) {
         synchronized (this) {
-            paused = setPaused;
+            paused = value;
         }
         wakeProducer();
     }

@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * memory or file descriptors.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // close cannot fail
-public final class PendingHandshakes {
+final class PendingHandshakes {
 
     private static final Logger LOG = LoggerFactory.getLogger(PendingHandshakes.class);
 
@@ -38,7 +38,7 @@ public final class PendingHandshakes {
     private boolean sweepScheduled;
     private long lastLogNanos;
 
-    public PendingHandshakes(EventLoop eventLoop, int maxPending, Duration timeout) {
+    PendingHandshakes(EventLoop eventLoop, int maxPending, Duration timeout) {
         this.eventLoop = eventLoop;
         this.maxPending = maxPending;
         timeoutNanos = timeout.toNanos();
@@ -46,7 +46,7 @@ public final class PendingHandshakes {
     }
 
     /** Starts tracking a new connection. */
-    public void add(Channel channel) {
+    void add(Channel channel) {
         long now = System.nanoTime();
         if (deadlines.size() >= maxPending) {
             closeOldest();
@@ -61,7 +61,7 @@ public final class PendingHandshakes {
     }
 
     /** Stops tracking a connection whose protocol is now known. */
-    public void remove(Channel channel) {
+    void remove(Channel channel) {
         deadlines.remove(channel);
     }
 

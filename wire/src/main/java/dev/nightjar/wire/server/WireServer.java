@@ -21,7 +21,6 @@ import dev.nightjar.wire.transport.PortConfig;
 import dev.nightjar.wire.transport.ResponseLimiter;
 import io.grpc.ServerMethodDefinition;
 import io.grpc.ServerServiceDefinition;
-import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
@@ -30,7 +29,6 @@ import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.channel.RecvByteBufAllocator;
 import io.netty.channel.WriteBufferWaterMark;
-import io.netty.channel.epoll.EpollChannelOption;
 import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.DefaultChannelGroup;
 import io.netty.channel.unix.DomainSocketAddress;
@@ -76,9 +74,6 @@ public final class WireServer {
     /** Large enough for a burst of reconnects. */
     private static final int ACCEPT_BACKLOG = 4096;
 
-    /** The TCP keepalive interval; detects an unreachable client within minutes. */
-    private static final int TCP_KEEPALIVE_SECONDS = 15;
-
     /** The high mark fits one write round of an HTTP/2 connection, so that it needs only one system call. */
     private static final WriteBufferWaterMark WRITE_WATER_MARK =
             new WriteBufferWaterMark(Http2ServerHandler.WRITE_QUOTA_BYTES / 8, Http2ServerHandler.WRITE_QUOTA_BYTES);
@@ -110,14 +105,11 @@ public final class WireServer {
         this.tls = tls;
         this.reusePort = reusePort;
         // At least half of the connection limit is kept for established connections.
-        int maxPending =
-                Math.min(config.tuning().maxPendingHandshakes(), config.limits().maxConnections() / 2);
+        PortConfig.Tuning tuning = config.tuning();
+        int maxPending = Math.min(tuning.maxPendingHandshakes(), config.limits().maxConnections() / 2);
         int maxPendingPerLoop = Math.max(1, maxPending / loops.all().size());
         for (EventLoop loop : loops.all()) {
-            pendingHandshakes.put(
-                    loop,
-                    new PendingHandshakes(
-                            loop, maxPendingPerLoop, config.tuning().handshakeTimeout()));
+            pendingHandshakes.put(loop, new PendingHandshakes(loop, maxPendingPerLoop, tuning.handshakeTimeout()));
         }
     }
 
@@ -181,16 +173,13 @@ public final class WireServer {
     }
 
     private void listen(SocketAddress address, Encryption encryption) throws ListenException {
-        boolean inet = address instanceof InetSocketAddress;
-        if (address instanceof InetSocketAddress host && host.isUnresolved()) {
+        if (address instanceof InetSocketAddress inet && inet.isUnresolved()) {
             throw new ListenException(address, new IOException("no such host"));
         }
         if (address instanceof DomainSocketAddress unix) {
             removeSocketFile(unix);
         }
-        var bootstrap = new ServerBootstrap()
-                .group(loops.group(), loops.group())
-                .channel(loops.serverChannel(address))
+        ChannelFuture bound = loops.newServerBootstrap(address, reusePort)
                 .option(ChannelOption.SO_BACKLOG, ACCEPT_BACKLOG)
                 .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, WRITE_WATER_MARK)
                 .childOption(ChannelOption.RECVBUF_ALLOCATOR, READ_ALLOCATOR)
@@ -199,24 +188,14 @@ public final class WireServer {
                     protected void initChannel(Channel channel) {
                         accept(channel, encryption);
                     }
-                });
-        if (inet) {
-            bootstrap.childOption(ChannelOption.TCP_NODELAY, true).childOption(ChannelOption.SO_KEEPALIVE, true);
-            if (reusePort) {
-                bootstrap.option(loops.reusePortOption(), true);
-            }
-        }
-        if (inet && loops.isEpoll()) {
-            bootstrap
-                    .childOption(EpollChannelOption.TCP_KEEPIDLE, TCP_KEEPALIVE_SECONDS)
-                    .childOption(EpollChannelOption.TCP_KEEPINTVL, TCP_KEEPALIVE_SECONDS);
-        }
-        ChannelFuture bound = bootstrap.bind(loops.nativeAddress(address)).awaitUninterruptibly();
+                })
+                .bind()
+                .awaitUninterruptibly();
         if (!bound.isSuccess()) {
             throw new ListenException(address, bound.cause());
         }
         listeners.add(bound.channel());
-        addresses.add(inet ? bound.channel().localAddress() : address);
+        addresses.add(address instanceof InetSocketAddress ? bound.channel().localAddress() : address);
     }
 
     /** Sets up a new connection, or closes it if a limit is reached. Runs on its event loop. */
@@ -324,8 +303,8 @@ public final class WireServer {
          * Registers the methods of a grpc-java service, except those already registered. The service runs on the event
          * loops and must not block.
          */
-        public Builder service(ServerServiceDefinition addService) {
-            for (ServerMethodDefinition<?, ?> method : addService.getMethods()) {
+        public Builder service(ServerServiceDefinition definition) {
+            for (ServerMethodDefinition<?, ?> method : definition.getMethods()) {
                 methods.putIfAbsent(
                         method.getMethodDescriptor().getFullMethodName(), ServerCallAdapter.newHandler(method));
             }
@@ -377,7 +356,8 @@ public final class WireServer {
             return this;
         }
 
-        public Builder tuning(PortConfig.Tuning value) {
+        /** Overrides the internal limits, for tests. */
+        Builder tuning(PortConfig.Tuning value) {
             tuning = value;
             return this;
         }
@@ -394,13 +374,8 @@ public final class WireServer {
             }
             var backlog = new ResponseLimiter.Backlog(limits.unreadBytes(), PlatformDependent.maxDirectMemory());
             long requestBytes = (long) limits.maxMessageBytes() + MessageDeframer.PREFIX_BYTES;
-            var config = new PortConfig(
-                    http,
-                    limits,
-                    observer,
-                    tuning,
-                    backlog,
-                    budget == null ? RequestBudget.ofHeap(requestBytes) : budget);
+            RequestBudget requestBudget = budget == null ? RequestBudget.ofHeap(requestBytes) : budget;
+            var config = new PortConfig(http, limits, observer, tuning, backlog, requestBudget);
             var server = new WireServer(loops, config, new GrpcRouter(methods), tls, reusePort);
             try {
                 for (Map.Entry<SocketAddress, Encryption> entry : listen.entrySet()) {

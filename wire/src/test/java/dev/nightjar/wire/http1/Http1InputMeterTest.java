@@ -50,9 +50,9 @@ class Http1InputMeterTest {
                 "Transfer-Encoding: chunked\r\n\r\n00000002\r\n{}\r\n0\r\n\r\n",
                 "Transfer-Encoding: chunked\r\n\r\n2;a=b\r\n{}\r\n0\r\n\r\n"
             })
-    void optional_framing_does_not_accumulate_on_a_persistent_connection(String rest) {
+    void optional_framing_does_not_accumulate_on_a_persistent_connection(String remainder) {
         for (int i = 0; i < 1000; i++) {
-            receive(HEAD + rest);
+            receive(HEAD + remainder);
         }
         assertThat(budget.usedBytes()).isZero();
     }
