@@ -109,6 +109,12 @@ class LayeringTest {
     /** As the packages' own descriptions say. */
     @ParameterizedTest
     @CsvSource({
+        "wire, wire.transport, wire",
+        "wire, wire.http1, wire wire.transport",
+        "wire, wire.http2, wire wire.transport",
+        "wire, wire.grpc, wire wire.transport wire.http2",
+        "wire, wire.client, wire wire.grpc",
+        "wire, wire.inprocess, wire wire.grpc",
         "core, core.storage, ''",
         "core, core.bbolt, ''",
         "core, core.backup, core core.bbolt core.storage core.mvcc core.lease core.auth core.cluster core.apply",
