@@ -11,7 +11,7 @@
 
   <artifactId>nightjar-consensus</artifactId>
   <name>Nightjar consensus</name>
-  <description>A replicated log of opaque commands: the Raft engine behind one interface, its log files, snapshots.</description>
+  <description>A replicated log of opaque commands, implemented with SOFAJRaft on our own log files and transport.</description>
 
   <dependencies>
     <dependency>
@@ -21,7 +21,7 @@
     <dependency>
       <groupId>com.alipay.sofa</groupId>
       <artifactId>jraft-core</artifactId>
-      <!-- The engine runs on our log, vote file, timers and transport: what its own ones need stays away. -->
+      <!-- Needed only by the JRaft storage, timers and transport that this module replaces. -->
       <exclusions>
         <exclusion>
           <groupId>com.alipay.sofa</groupId>
@@ -53,7 +53,7 @@
         </exclusion>
       </exclusions>
     </dependency>
-    <!-- Newer than the one that JRaft asks for, which needs sun.misc.Unsafe. -->
+    <!-- Newer than the version that JRaft declares, which needs sun.misc.Unsafe. -->
     <dependency>
       <groupId>com.lmax</groupId>
       <artifactId>disruptor</artifactId>

@@ -5,6 +5,7 @@
 package dev.nightjar.consensus;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -77,7 +78,7 @@ public interface StateMachine {
         long term();
 
         /** Returns the entry's payload, which is valid until the next call to {@link #next}. */
-        java.nio.ByteBuffer command();
+        ByteBuffer command();
 
         /** Returns the attached proposal, or null if the entry was proposed on another member or is being replayed. */
         @Nullable

@@ -215,7 +215,7 @@ class ClusterTest {
     }
 
     @Test
-    void a_read_barrier_on_any_member_covers_every_acknowledged_entry() throws Exception {
+    void read_barrier_on_any_member_covers_every_acknowledged_entry() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, 3)) {
             MemberId leader = cluster.awaitLeader();
             for (int i = 0; i < 50; i++) {

@@ -71,7 +71,7 @@ class SingleMemberTest {
     }
 
     @Test
-    void a_restarted_member_replays_its_log() throws Exception {
+    void restarted_member_replays_its_log() throws Exception {
         RecordingStateMachine before = new RecordingStateMachine();
         try (Consensus consensus = start(before)) {
             before.awaitLeading();

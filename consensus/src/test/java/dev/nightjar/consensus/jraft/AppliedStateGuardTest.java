@@ -30,7 +30,7 @@ final class AppliedStateGuardTest {
         "5, 12, 2, false",
         "2, 12, 2, true", // a deposed leader may have conflicting entries
     })
-    void a_current_leader_must_have_the_applied_entry(long leaderTerm, long index, long term, boolean admitted) {
+    void current_leader_must_have_the_applied_entry(long leaderTerm, long index, long term, boolean admitted) {
         List<Message> requests = List.of(
                 AppendEntriesRequest.newBuilder()
                         .setTerm(leaderTerm)

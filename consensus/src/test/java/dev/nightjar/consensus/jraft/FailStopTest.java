@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.ConsensusException;
+import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
@@ -201,7 +202,7 @@ class FailStopTest {
     void exception_on_leader_change_stops_the_member() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine() {
             @Override
-            public synchronized void leaderChanged(dev.nightjar.consensus.ConsensusStatus status) {
+            public synchronized void leaderChanged(ConsensusStatus status) {
                 throw new IllegalStateException("no such leader");
             }
         };
@@ -261,9 +262,9 @@ class FailStopTest {
         window.release(200);
         assertThat(window.tryAcquire(1)).isTrue();
         window.release(1);
-        assertThat(window.awaitEmpty(java.time.Duration.ofMillis(20))).isFalse();
+        assertThat(window.awaitEmpty(Duration.ofMillis(20))).isFalse();
         window.release(100);
-        assertThat(window.awaitEmpty(java.time.Duration.ofMillis(20))).isTrue();
+        assertThat(window.awaitEmpty(Duration.ofMillis(20))).isTrue();
     }
 
     @Test

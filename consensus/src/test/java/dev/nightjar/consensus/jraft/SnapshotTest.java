@@ -10,10 +10,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.log.HostileFiles;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -21,6 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -93,12 +96,12 @@ class SnapshotTest {
                     }
 
                     @Override
-                    public java.nio.ByteBuffer command() {
+                    public ByteBuffer command() {
                         return entries.command();
                     }
 
                     @Override
-                    public dev.nightjar.consensus.@org.jspecify.annotations.Nullable Proposal proposal() {
+                    public @Nullable Proposal proposal() {
                         return entries.proposal();
                     }
                 });

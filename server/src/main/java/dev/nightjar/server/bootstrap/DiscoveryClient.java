@@ -42,7 +42,7 @@ import org.slf4j.LoggerFactory;
  *   /_etcd/registry/TOKEN/members/ID     NAME=URL,NAME=URL     set by each member
  * </pre>
  *
- * <p>The first {@code clusterSize} members to register form the cluster. Not thread-safe.
+ * <p>The first {@code size} members to register form the cluster. Not thread-safe.
  */
 final class DiscoveryClient implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DiscoveryClient.class);

@@ -55,17 +55,17 @@ public final class FirstStart {
             if (Identity.isIn(directory)) {
                 return resume(config, Identity.read(directory));
             }
-            InitialCluster listed = listed(config);
+            InitialCluster initialCluster = initialCluster(config);
             return switch (config.cluster().state()) {
-                case NEW -> createCluster(config, listed);
-                case EXISTING -> joinCluster(config, listed);
+                case NEW -> createCluster(config, initialCluster);
+                case EXISTING -> joinCluster(config, initialCluster);
             };
         } catch (ConfigException | UnusableFilesException e) {
             throw new BootstrapException(String.valueOf(e.getMessage()), e);
         }
     }
 
-    private static InitialCluster listed(ServerConfig config) throws BootstrapException {
+    private static InitialCluster initialCluster(ServerConfig config) throws BootstrapException {
         InitialCluster initial = config.cluster().initial();
         Discovery discovery = config.cluster().discovery();
         if (!discovery.srv().isEmpty()) {
@@ -77,8 +77,8 @@ public final class FirstStart {
         if (config.cluster().state() == ClusterState.EXISTING) {
             throw new BootstrapException("discovery URL should not be set when joining existing initial cluster");
         }
-        try (DiscoveryClient service = new DiscoveryClient(discovery)) {
-            return service.join(initial, config.member().name());
+        try (DiscoveryClient client = new DiscoveryClient(discovery)) {
+            return client.join(initial, config.member().name());
         }
     }
 
@@ -104,17 +104,17 @@ public final class FirstStart {
      * Bootstraps a member that was added with {@code member add}. It looks up its ID in the running cluster by its peer
      * URLs, and starts empty until the leader replicates to it.
      */
-    private static Bootstrap joinCluster(ServerConfig config, InitialCluster listed)
+    private static Bootstrap joinCluster(ServerConfig config, InitialCluster initialCluster)
             throws ConfigException, BootstrapException {
         String name = config.member().name();
-        listed.checkListed(name);
+        initialCluster.checkListed(name);
         MembersClient.Cluster running =
-                new MembersClient(config.peer()).fetchWithDnsRetry(listed.urlsOfOthers(name), JOIN_TIMEOUT);
+                new MembersClient(config.peer()).fetchWithDnsRetry(initialCluster.urlsOfOthers(name), JOIN_TIMEOUT);
         if (running == null) {
             throw new BootstrapException("cannot fetch cluster info from peer urls: could not retrieve cluster"
                     + " information from the given URLs");
         }
-        MemberId self = findMemberId(name, listed, running.members(), new RetryingResolver());
+        MemberId self = findMemberId(name, initialCluster, running.members(), new RetryingResolver());
         if (!running.isNightjar()) {
             throw new BootstrapException("incompatible with current running cluster: its members do not run Nightjar");
         }
@@ -149,14 +149,15 @@ public final class FirstStart {
      * Checks that the initial cluster lists exactly the running cluster's members, and returns the ID of the one called
      * {@code name}.
      */
-    private static MemberId findMemberId(String name, InitialCluster listed, List<Member> members, HostResolver hosts)
+    private static MemberId findMemberId(
+            String name, InitialCluster initialCluster, List<Member> members, HostResolver hosts)
             throws BootstrapException {
-        if (members.size() != listed.members().size()) {
+        if (members.size() != initialCluster.members().size()) {
             throw mismatch(members, "member count is unequal");
         }
         MemberId self = null;
         for (Member member : members) {
-            String listedName = nameOf(member, listed, hosts);
+            String listedName = nameOf(member, initialCluster, hosts);
             if (listedName == null) {
                 throw mismatch(
                         members,
@@ -173,9 +174,9 @@ public final class FirstStart {
         return self;
     }
 
-    private static @Nullable String nameOf(Member member, InitialCluster listed, HostResolver hosts) {
+    private static @Nullable String nameOf(Member member, InitialCluster initialCluster, HostResolver hosts) {
         try {
-            return listed.nameOf(ServerUrl.parseList(String.join(",", member.getPeerURLsList())), hosts);
+            return initialCluster.nameOf(ServerUrl.parseList(String.join(",", member.getPeerURLsList())), hosts);
         } catch (ConfigException e) {
             return null; // a malformed URL cannot match a configured one
         }

@@ -8,7 +8,10 @@ import dev.nightjar.consensus.MemberId;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 
-/** The check that both ends of a peer connection make before any request. Called on event loops; must not block. */
+/**
+ * The mutual check that both ends of a peer connection perform before the first request. Called on event loops; must
+ * not block.
+ */
 public interface Handshake {
 
     /** Accepts every peer, and appears to it as a version without a handshake. */

@@ -63,7 +63,7 @@ public final class PeerConnections implements PeerNetwork {
         }
 
         @Override
-        public void onPeerExited(MemberId member) {
+        public void onPeerExit(MemberId member) {
             exitListener.accept(member);
         }
     };
@@ -150,12 +150,12 @@ public final class PeerConnections implements PeerNetwork {
         return links.computeIfAbsent(new LinkKey(member, channel), key -> {
             // Keep snapshot traffic off the event loop that serves the member's latency-sensitive channels.
             List<EventLoop> eventLoops = loops.all();
-            int loop = member.hashCode() + (channel == PeerLane.FILES ? 1 : 0);
+            int eventLoop = member.hashCode() + (channel == PeerLane.FILES ? 1 : 0);
             return new PeerLink(
                     dialer,
                     member,
                     channel,
-                    eventLoops.get(Math.floorMod(loop, eventLoops.size())),
+                    eventLoops.get(Math.floorMod(eventLoop, eventLoops.size())),
                     observer.with(member),
                     linkListener);
         });
@@ -199,10 +199,10 @@ public final class PeerConnections implements PeerNetwork {
         reconcileTask.cancel(false);
         services.values().forEach(ChannelService::close);
         links.values().forEach(PeerLink::close);
-        for (EventLoop loop : loops.all()) {
+        for (EventLoop eventLoop : loops.all()) {
             // Wait for handlers that are still running on the event loop.
-            if (!loop.inEventLoop() && !loop.isShuttingDown()) {
-                loop.submit(() -> {}).awaitUninterruptibly();
+            if (!eventLoop.inEventLoop() && !eventLoop.isShuttingDown()) {
+                eventLoop.submit(() -> {}).awaitUninterruptibly();
             }
         }
     }

@@ -61,7 +61,7 @@ final class PeerLink implements ClientStream.Listener {
         void onLocalMemberRemoved();
 
         /** Called when the peer's process has exited. */
-        void onPeerExited(MemberId member);
+        void onPeerExit(MemberId member);
     }
 
     private enum State {
@@ -117,12 +117,12 @@ final class PeerLink implements ClientStream.Listener {
             EventLoop loop,
             PeerObserver.Traffic traffic,
             Listener listener) {
-        this.traffic = traffic;
-        this.listener = listener;
         this.dialer = dialer;
         this.target = target;
         this.channel = channel;
         this.loop = loop;
+        this.traffic = traffic;
+        this.listener = listener;
         status = new PeerStatus(target, channel, traffic);
     }
 
@@ -292,20 +292,20 @@ final class PeerLink implements ClientStream.Listener {
 
     @Override
     public void onClosed(Status reason) {
-        String text = text(reason);
+        String errorText = errorText(reason);
         boolean refused = reason.getCode() == Status.Code.FAILED_PRECONDITION;
-        lastFailure = new PeerException(refused ? Reason.REFUSED : Reason.UNREACHABLE, text, reason.getCause());
+        lastFailure = new PeerException(refused ? Reason.REFUSED : Reason.UNREACHABLE, errorText, reason.getCause());
         state = State.CLOSED;
         stream = null;
         long backoffNanos = Math.min(MAX_BACKOFF_NANOS, MIN_BACKOFF_NANOS << Math.min(consecutiveFailures, 10));
         backoffEndNanos = System.nanoTime() + backoffNanos;
         consecutiveFailures++;
-        if (refused && text.equals(PeerProtocol.MEMBER_REMOVED)) {
+        if (refused && errorText.equals(PeerProtocol.MEMBER_REMOVED)) {
             listener.onLocalMemberRemoved();
         }
-        detectExit(text, backoffNanos);
+        detectExit(errorText, backoffNanos);
         if (!closedPermanently) {
-            status.deactivate(text);
+            status.deactivate(errorText);
         }
         failAll();
     }
@@ -317,16 +317,18 @@ final class PeerLink implements ClientStream.Listener {
     private void detectExit(String error, long backoffNanos) {
         if (detectingExit && error.contains("Connection refused")) {
             detectingExit = false;
-            listener.onPeerExited(target);
+            listener.onPeerExit(target);
         } else if (detectingExit && consecutiveFailures < MAX_EXIT_PROBES && !closedPermanently) {
             var _ = loop.schedule(this::dialIfClosed, backoffNanos, TimeUnit.NANOSECONDS);
         }
     }
 
     /** Returns the error text, with the TLS provider's bad-certificate alert mapped to the message that etcd logs. */
-    private static String text(Status reason) {
-        String text = String.valueOf(reason.getDescription());
-        return text.toLowerCase(Locale.ROOT).contains("bad_certificate") ? "remote error: tls: bad certificate" : text;
+    private static String errorText(Status reason) {
+        String errorText = String.valueOf(reason.getDescription());
+        return errorText.toLowerCase(Locale.ROOT).contains("bad_certificate")
+                ? "remote error: tls: bad certificate"
+                : errorText;
     }
 
     private void expire(long id) {

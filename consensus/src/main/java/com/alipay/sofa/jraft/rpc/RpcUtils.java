@@ -43,7 +43,7 @@ public final class RpcUtils {
             try {
                 done.run(status);
             } catch (RuntimeException | Error e) {
-                LOG.error("a callback failed", e);
+                LOG.error("a JRaft callback failed", e);
             }
         };
     }

@@ -9,8 +9,8 @@ import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Fixed values for the settings that the original reads from system properties. An embedded server must not set those,
- * and any that are set are meant for the host's own copy of JRaft.
+ * Replaces JRaft's system properties with fixed values. An embedded server must not set system properties, and any that
+ * are set are meant for the host's own copy of JRaft.
  */
 @NullMarked
 public final class SystemPropertyUtil {

@@ -32,7 +32,7 @@ final class CommitNotifier {
 
     /**
      * @param sender sends a notification to a follower; delivery is best-effort
-     * @param heartbeatRound sends a round of heartbeats, for internal entries, which {@link #committed} does not report
+     * @param heartbeatRound sends a round of heartbeats, for internal entries, which {@link #onCommit} does not report
      */
     CommitNotifier(BiConsumer<MemberId, AppendEntriesRequest> sender, Runnable heartbeatRound) {
         this.sender = sender;
@@ -59,7 +59,7 @@ final class CommitNotifier {
     }
 
     /** Called on the leader's apply thread when the commands up to {@code index} are committed. */
-    void committed(long term, long index) {
+    void onCommit(long term, long index) {
         committed = new Committed(term, index);
         followers.values().forEach(Follower::maybeNotify);
     }

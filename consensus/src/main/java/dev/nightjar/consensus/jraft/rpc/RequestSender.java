@@ -99,7 +99,7 @@ public final class RequestSender {
 
     /** Notifies the followers that the commands up to {@code index} are committed. */
     public void onCommit(long term, long index) {
-        commitNotifier.committed(term, index);
+        commitNotifier.onCommit(term, index);
     }
 
     /** Fails all further requests. */

@@ -34,9 +34,9 @@ final class CommitNotifierTest {
         notifier.onSent(one, entries(11, 12));
         notifier.onResponse(one, entries(11, 12), true);
         assertThat(notifications).isEmpty();
-        notifier.committed(TERM, 12);
+        notifier.onCommit(TERM, 12);
         assertThat(notifications).containsExactly(one + " has 12 of term 3, 12 committed, entries: 0, data: false");
-        notifier.committed(TERM, 12);
+        notifier.onCommit(TERM, 12);
         assertThat(notifications).as("no duplicate notification").hasSize(1);
         assertThat(heartbeats).hasValue(0);
     }
@@ -45,7 +45,7 @@ final class CommitNotifierTest {
     void late_follower_is_notified_on_response_of_only_the_entries_it_has() {
         notifier.onSent(one, entries(11, 12));
         notifier.onSent(other, entries(11, 12));
-        notifier.committed(TERM, 15);
+        notifier.onCommit(TERM, 15);
         assertThat(notifications).isEmpty();
         notifier.onResponse(one, entries(11, 12), true);
         notifier.onResponse(other, entries(11, 12), false);
@@ -53,25 +53,25 @@ final class CommitNotifierTest {
     }
 
     @Test
-    void a_follower_that_matches_the_leader_is_notified_while_entries_are_in_flight() {
+    void matching_follower_is_notified_while_entries_are_in_flight() {
         notifier.onSent(one, entries(11, 11));
         notifier.onResponse(one, entries(11, 11), true);
         notifier.onSent(one, entries(12, 12));
         assertThat(notifications).as("the entries carry commit index 11").isEmpty();
-        notifier.committed(TERM, 12);
+        notifier.onCommit(TERM, 12);
         assertThat(notifications).containsExactly(one + " has 12 of term 3, 12 committed, entries: 0, data: false");
         notifier.onResponse(one, entries(12, 12), true);
         assertThat(notifications).hasSize(1);
     }
 
     @Test
-    void a_follower_that_may_have_conflicting_entries_is_notified_only_of_what_it_acknowledged() {
+    void follower_with_possible_conflicts_is_notified_only_of_acknowledged_entries() {
         AppendEntriesRequest.Builder ofEarlierTerm = entries(11, 11).toBuilder();
         ofEarlierTerm.getEntriesBuilder(0).setTerm(TERM - 1);
         notifier.onSent(one, ofEarlierTerm.build());
         notifier.onResponse(one, ofEarlierTerm.build(), true);
         notifier.onSent(one, entries(12, 12));
-        notifier.committed(TERM, 12);
+        notifier.onCommit(TERM, 12);
         assertThat(notifications).containsExactly(one + " has 11 of term 2, 11 committed, entries: 0, data: false");
     }
 
@@ -79,7 +79,7 @@ final class CommitNotifierTest {
     void acknowledgements_from_an_earlier_term_are_ignored() {
         notifier.onSent(one, entries(11, 12));
         notifier.onResponse(one, entries(11, 12), true);
-        notifier.committed(TERM + 1, 12);
+        notifier.onCommit(TERM + 1, 12);
         assertThat(notifications).isEmpty();
     }
 

@@ -37,7 +37,7 @@ final class HeartbeatMonitorTest {
     }
 
     @Test
-    void a_heartbeat_is_late_after_twice_the_interval() {
+    void heartbeat_is_late_after_twice_the_interval() {
         sendAt(0, 1);
         sendAt(200, 1);
         assertThat(late).isEmpty();

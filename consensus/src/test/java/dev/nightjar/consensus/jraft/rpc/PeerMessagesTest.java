@@ -80,7 +80,7 @@ class PeerMessagesTest {
     }
 
     @Test
-    void a_full_batch_of_entries_is_accepted_and_an_unbounded_one_is_not() throws Exception {
+    void full_batch_is_accepted_and_an_oversized_one_is_rejected() throws Exception {
         EntryMeta entry = EntryMeta.newBuilder()
                 .setTerm(1)
                 .setType(EntryType.ENTRY_TYPE_DATA)

@@ -67,7 +67,7 @@ final class SendWindowTest {
     }
 
     @Test
-    void a_stalled_follower_does_not_limit_another() {
+    void stalled_follower_does_not_limit_another() {
         new Replicator(1).send(100 << 20);
         Replicator healthy = new Replicator(2);
         healthy.send(100);

@@ -28,7 +28,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(120)
-final class ExistingClusterTest {
+final class JoinClusterTest {
     private static final String LOCAL_URL = "http://127.0.0.1:2";
     private static final long LOCAL_ID = 0xf91ef58b1bd8aa7L;
 
