@@ -50,7 +50,7 @@ final class EarlyElection {
     private static final int RETRY_MILLIS = 40;
 
     /** The delay between one member's start and the next; several times the duration of an election. */
-    private static final int STAGGER_MILLIS = 300;
+    private static final long STAGGER_MILLIS = 300;
 
     private final NodeImpl node;
     private final JraftStateMachine stateMachine;

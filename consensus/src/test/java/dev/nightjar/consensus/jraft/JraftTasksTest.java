@@ -14,7 +14,7 @@ import java.util.Queue;
 import org.junit.jupiter.api.Test;
 
 final class JraftTasksTest {
-    private static final String GROUP = "engine-tasks-test";
+    private static final String GROUP = "jraft-tasks-test";
 
     private final Queue<Runnable> executor = new ArrayDeque<>();
     private final List<String> completed = new ArrayList<>();

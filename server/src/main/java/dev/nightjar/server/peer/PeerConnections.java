@@ -150,12 +150,12 @@ public final class PeerConnections implements PeerNetwork {
         return links.computeIfAbsent(new LinkKey(member, channel), key -> {
             // Keep snapshot traffic off the event loop that serves the member's latency-sensitive channels.
             List<EventLoop> eventLoops = loops.all();
-            int eventLoop = member.hashCode() + (channel == PeerLane.FILES ? 1 : 0);
+            int index = member.hashCode() + (channel == PeerLane.FILES ? 1 : 0);
             return new PeerLink(
                     dialer,
                     member,
                     channel,
-                    eventLoops.get(Math.floorMod(eventLoop, eventLoops.size())),
+                    eventLoops.get(Math.floorMod(index, eventLoops.size())),
                     observer.with(member),
                     linkListener);
         });
