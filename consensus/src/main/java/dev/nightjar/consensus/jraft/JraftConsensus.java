@@ -86,7 +86,10 @@ public final class JraftConsensus implements Consensus {
     private final Eligibility eligibility;
     private final List<Activity> activities;
 
-    /** Read-locked while a proposal is passed to JRaft, so that none is passed once {@link #close} has started. */
+    /**
+     * Read-locked while a proposal is passed to JRaft, because {@code Node.apply} throws once {@link #close} has shut
+     * the node down.
+     */
     private final ReadWriteLock closeLock = new ReentrantReadWriteLock();
 
     private volatile boolean closed;
@@ -187,7 +190,6 @@ public final class JraftConsensus implements Consensus {
         node = new JraftNode(
                 "nightjar-" + LAST_GROUP_ID.incrementAndGet(),
                 PeerIds.peerOf(config.self()),
-                executor,
                 stateMachine::lastSnapshot);
 
         var guard = new AppliedStateGuard(delegate::lastApplied, vote::getTerm, this::onConflict);

@@ -4,18 +4,13 @@
  */
 package dev.nightjar.consensus.jraft;
 
-import com.alipay.sofa.jraft.Closure;
-import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.conf.Configuration;
 import com.alipay.sofa.jraft.conf.ConfigurationEntry;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.core.State;
-import com.alipay.sofa.jraft.entity.LogEntry;
 import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
-import com.alipay.sofa.jraft.entity.Task;
-import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
@@ -25,21 +20,11 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import com.alipay.sofa.jraft.util.RepeatedTimer;
 import com.google.protobuf.Message;
-import dev.nightjar.common.SerialExecutor;
-import dev.nightjar.consensus.ConsensusConfig;
-import dev.nightjar.consensus.jraft.rpc.RequestReceiver;
-import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
-import java.lang.invoke.MethodType;
 import java.lang.invoke.VarHandle;
-import java.lang.reflect.Constructor;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * JRaft's node, with workarounds for behavior that can leave a cluster without a leader, or a follower without
@@ -60,8 +45,6 @@ import org.slf4j.LoggerFactory;
  * <p>Thread-safe.
  */
 final class JraftNode extends NodeImpl {
-    private static final Logger LOG = LoggerFactory.getLogger(JraftNode.class);
-
     // JRaft has no API for the old half of a joint configuration, or for starting the election timer.
     private static final VarHandle CONFIGURATION;
     private static final VarHandle ELECTION_TIMER;
@@ -76,65 +59,12 @@ final class JraftNode extends NodeImpl {
         }
     }
 
-    // The private method that JRaft's proposal thread calls, and the type of its argument.
-    private static final MethodHandle APPEND;
-    private static final Constructor<?> PROPOSAL;
-    private static final VarHandle ENTRY;
-    private static final VarHandle DONE;
-    private static final VarHandle TERM;
-
-    static {
-        try {
-            Class<?> proposal = Class.forName(NodeImpl.class.getName() + "$LogEntryAndClosure");
-            PROPOSAL = proposal.getDeclaredConstructor();
-            PROPOSAL.setAccessible(true);
-            APPEND = MethodHandles.privateLookupIn(NodeImpl.class, MethodHandles.lookup())
-                    .findVirtual(NodeImpl.class, "executeApplyingTasks", MethodType.methodType(void.class, List.class));
-            MethodHandles.Lookup fields = MethodHandles.privateLookupIn(proposal, MethodHandles.lookup());
-            ENTRY = fields.findVarHandle(proposal, "entry", LogEntry.class);
-            DONE = fields.findVarHandle(proposal, "done", Closure.class);
-            TERM = fields.findVarHandle(proposal, "expectedTerm", long.class);
-        } catch (ReflectiveOperationException e) {
-            throw new ExceptionInInitializerError(e);
-        }
-    }
-
-    private final SerialExecutor proposals;
     private final Supplier<LogId> lastSnapshot;
 
     /** @param lastSnapshot returns the ID of the last entry in the latest local snapshot */
-    JraftNode(String groupId, PeerId self, Executor executor, Supplier<LogId> lastSnapshot) {
+    JraftNode(String groupId, PeerId self, Supplier<LogId> lastSnapshot) {
         super(groupId, self);
-        this.proposals = new SerialExecutor(
-                executor,
-                ConsensusConfig.Limits.MAX_PROPOSALS_IN_FLIGHT + ConsensusConfig.Limits.MAX_URGENT_PROPOSALS_IN_FLIGHT);
         this.lastSnapshot = lastSnapshot;
-    }
-
-    /** Appends a small entry on the calling thread if the node lock is free, which avoids JRaft's thread hand-offs. */
-    @Override
-    public void apply(Task task) {
-        boolean isSmall = task.getData().remaining() <= RequestReceiver.MAX_INLINE_BYTES;
-        if (!isSmall || !proposals.tryRunInline(() -> tryRunInline(() -> append(task)))) {
-            proposals.execute(() -> append(task));
-        }
-    }
-
-    private void append(Task task) {
-        try {
-            LogEntry entry = new LogEntry();
-            entry.setData(task.getData());
-            Object proposal = PROPOSAL.newInstance();
-            ENTRY.set(proposal, entry);
-            DONE.set(proposal, task.getDone());
-            TERM.set(proposal, task.getExpectedTerm());
-            List<Object> batch = new ArrayList<>(1); // JRaft modifies the list
-            batch.add(proposal);
-            APPEND.invokeExact((NodeImpl) this, batch);
-        } catch (Throwable e) { // declared by invokeExact
-            LOG.error("failed to append a proposal", e);
-            task.getDone().run(new Status(RaftError.EINTERNAL, String.valueOf(e)));
-        }
     }
 
     /**

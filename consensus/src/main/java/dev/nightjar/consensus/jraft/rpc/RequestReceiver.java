@@ -67,7 +67,7 @@ public final class RequestReceiver implements Transport.Receiver {
     static final int MAX_OTHER_REQUESTS = 256;
 
     /** Requests up to this size are handled in a fraction of a millisecond, so they may run on an event loop. */
-    public static final int MAX_INLINE_BYTES = 64 << 10;
+    private static final int MAX_INLINE_BYTES = 64 << 10;
 
     private final Executor executor;
     private final Predicate<Message> eligibility;
