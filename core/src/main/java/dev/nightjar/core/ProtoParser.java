@@ -145,7 +145,7 @@ public final class ProtoParser {
         }
     }
 
-    /** A request has more elements than its limit allows; see {@link ProtoParser}. */
+    /** Thrown when a request has more elements than its limit allows. */
     public static final class TooManyElementsException extends InvalidProtocolBufferException {
         private static final long serialVersionUID = 1;
 

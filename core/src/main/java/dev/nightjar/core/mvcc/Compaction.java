@@ -53,12 +53,12 @@ public final class Compaction implements RecordStore.Owner {
     /** Whether a snapshot has been requested but must wait until all dropped addresses are released. */
     private boolean snapshotPending;
 
-    private boolean thorough;
+    private boolean defragmenting;
 
     /** Whether an installed Raft snapshot has replaced this state. */
     private boolean replaced;
 
-    private volatile long forgottenRevision = -1;
+    private volatile long indexCompactedRevision = -1;
     private final AtomicLong droppedRecords = new AtomicLong();
 
     Compaction(
@@ -101,7 +101,7 @@ public final class Compaction implements RecordStore.Owner {
         if (loadedRevision < target) {
             IndexCompaction.compactAll(index, target, this::release);
         }
-        forgottenRevision = Math.max(loadedRevision, target);
+        indexCompactedRevision = Math.max(loadedRevision, target);
     }
 
     /**
@@ -109,19 +109,19 @@ public final class Compaction implements RecordStore.Owner {
      * pinned.
      *
      * @param maxRecords soft limit on the number of records processed
-     * @return whether there is more work to do now; if not, and {@link #forgottenRevision} is still below the compacted
-     *     revision, long reads are blocking compaction
+     * @return whether there is more work to do now; if not, and {@link #indexCompactedRevision} is still below the
+     *     compacted revision, long reads are blocking compaction
      */
     public synchronized boolean forgetStep(long maxRecords) {
         if (replaced) {
             return false;
         }
-        if (snapshot != null || snapshotPending) {
+        if (isPausedForSnapshot()) {
             return true;
         }
         IndexCompaction current = indexCompaction;
         if (current == null) {
-            if (hashes.step(forgottenRevision, maxRecords)) {
+            if (hashes.step(indexCompactedRevision, maxRecords)) {
                 return true;
             }
             current = beginIndexCompaction();
@@ -135,10 +135,10 @@ public final class Compaction implements RecordStore.Owner {
             dropped += compactPage(current);
         }
         if (current.isDone()) {
-            forgottenRevision = current.revision();
+            indexCompactedRevision = current.revision();
             indexCompaction = null;
         }
-        return indexCompaction != null || forgottenRevision < published.compactionLimit();
+        return indexCompaction != null || indexCompactedRevision < published.compactionLimit();
     }
 
     /** Runs one step under the write lock, releases the dropped records and returns their number. */
@@ -175,7 +175,7 @@ public final class Compaction implements RecordStore.Owner {
         } finally {
             index.lock().unlockWrite(stamp);
         }
-        if (target <= forgottenRevision) {
+        if (target <= indexCompactedRevision) {
             return null;
         }
         // Dropped records may be deleted from disk, so the records that supersede them must be durable first.
@@ -194,17 +194,17 @@ public final class Compaction implements RecordStore.Owner {
     /**
      * Runs one step of a segment merge, which reclaims the disk space of dropped records.
      *
-     * @param thorough whether to rewrite segments even for a small gain, not only those that are half garbage
+     * @param defragmenting whether to rewrite segments even for a small gain, not only those that are half garbage
      * @return whether there is more work to do
      * @throws java.io.UncheckedIOException if a source segment is corrupt
      * @throws IOException if a new segment cannot be written; no data is lost and the step can be retried
      */
-    public synchronized boolean packStep(boolean thorough) throws IOException {
-        this.thorough = thorough;
-        return !replaced && (snapshot != null || snapshotPending || releaseDetached() || records.packStep(this));
+    public synchronized boolean packStep(boolean defragmenting) throws IOException {
+        this.defragmenting = defragmenting;
+        return !replaced && (isPausedForSnapshot() || releaseDetached() || records.packStep(this));
     }
 
-    /** See {@link RecordStore#scrubStep}. The monitor keeps merges and snapshot installs from deleting the file. */
+    /** Runs {@link RecordStore#scrubStep} under the monitor, which keeps merges and installs from deleting the file. */
     public synchronized int scrubStep() throws IOException {
         return replaced ? 0 : records.scrubStep();
     }
@@ -233,7 +233,7 @@ public final class Compaction implements RecordStore.Owner {
             if (snapshotPending) {
                 return true;
             }
-            snapshot = snapshotWriters.apply(records.beginImage(forgottenRevision));
+            snapshot = snapshotWriters.apply(records.beginImage(indexCompactedRevision));
             return true;
         }
         boolean more = false;
@@ -278,6 +278,10 @@ public final class Compaction implements RecordStore.Owner {
         }
     }
 
+    private boolean isPausedForSnapshot() {
+        return snapshot != null || snapshotPending;
+    }
+
     /**
      * Atomically makes the successor's files the ones that the next startup opens, and stops all work on this state.
      */
@@ -294,17 +298,17 @@ public final class Compaction implements RecordStore.Owner {
     /** Returns the revision up to which the index has been compacted, or -1. Thread-safe. */
     @Override
     public long forgottenRevision() {
-        return forgottenRevision;
+        return indexCompactedRevision;
     }
 
     @Override
     public boolean isThorough() {
-        return thorough;
+        return defragmenting;
     }
 
     @Override
     public boolean isReachable(long address, StoredRecord change) {
-        if (change.revision() > forgottenRevision) {
+        if (change.revision() > indexCompactedRevision) {
             return true;
         }
         byte[] key = change.key();

@@ -8,6 +8,7 @@ import dev.nightjar.core.storage.RecordStore;
 import java.util.ArrayDeque;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,6 +42,8 @@ final class CompactionHashes {
 
     private record Pending(long previousRevision, long revision) {}
 
+    private record ActiveHash(Pending compaction, ReadScope scope, KvHash.Hasher hasher) {}
+
     private final ReadScope.Factory scopes;
     private final PublishedState published;
     private final RecordStore records;
@@ -48,10 +51,8 @@ final class CompactionHashes {
     private final ArrayDeque<Pending> pending = new ArrayDeque<>();
     private final ArrayDeque<KvHash> hashes = new ArrayDeque<>();
 
-    // The hash in progress. Maintenance thread only.
-    private @Nullable Pending hashing;
-    private KvHash.@Nullable Hasher hasher;
-    private @Nullable ReadScope scope;
+    /** The hash in progress. Maintenance thread only. */
+    private @Nullable ActiveHash active;
 
     CompactionHashes(ReadScope.Factory scopes, PublishedState published, RecordStore records, long maxBytes) {
         this.scopes = scopes;
@@ -86,69 +87,61 @@ final class CompactionHashes {
     /**
      * Advances the hash of the next compaction. Maintenance thread only.
      *
-     * @param finishedRevision the revision up to which the index has been compacted
+     * @param indexCompactedRevision the revision up to which the index has been compacted
      * @param maxRecords soft limit on the records hashed, raised to {@link #MIN_STEP_RECORDS} if lower
      * @return true if the hash is incomplete, in which case the index must not be compacted yet
      */
-    boolean step(long finishedRevision, long maxRecords) {
-        KvHash.Hasher current = hasher;
-        if (current == null) {
-            hashing = poll(finishedRevision);
-            current = hashing == null ? null : begin(hashing);
-            hasher = current;
+    boolean step(long indexCompactedRevision, long maxRecords) {
+        if (active == null) {
+            Pending next = poll(indexCompactedRevision);
+            if (next == null || records.sizeBytes() > maxBytes) {
+                return false;
+            }
+            active = start(next);
         }
-        if (current == null || hashing == null) {
-            return false;
-        }
-        if (current.step(Math.max(MIN_STEP_RECORDS, maxRecords))) {
+        KvHash.Hasher hasher = active.hasher;
+        if (hasher.step(Math.max(MIN_STEP_RECORDS, maxRecords))) {
             return true;
         }
-        add(new KvHash(current.value(), hashing.previousRevision(), hashing.revision()));
+        add(new KvHash(hasher.value(), active.compaction.previousRevision, active.compaction.revision));
         endHash();
         return false;
     }
 
     /** Ends the hash in progress, if any, and releases its files. Must not run concurrently with {@link #step}. */
     void endHash() {
-        hashing = null;
-        hasher = null;
-        if (scope != null) {
-            scope.close();
-            scope = null;
+        if (active != null) {
+            active.scope.close();
+            active = null;
         }
     }
 
     /** Dequeues the published compaction that directly follows the given revision; returns null if there is none. */
-    private synchronized @Nullable Pending poll(long finishedRevision) {
+    private synchronized @Nullable Pending poll(long indexCompactedRevision) {
         long compacted = published.compactedRevision();
-        for (Iterator<Pending> each = pending.iterator(); each.hasNext(); ) {
-            Pending next = each.next();
-            if (next.revision() > compacted || next.previousRevision() > finishedRevision) {
+        for (Iterator<Pending> iterator = pending.iterator(); iterator.hasNext(); ) {
+            Pending next = iterator.next();
+            if (next.revision() > compacted || next.previousRevision() > indexCompactedRevision) {
                 return null;
             }
-            each.remove();
-            if (next.previousRevision() == finishedRevision) {
+            iterator.remove();
+            if (next.previousRevision() == indexCompactedRevision) {
                 return next;
             }
         }
         return null;
     }
 
-    private KvHash.@Nullable Hasher begin(Pending compaction) {
-        if (records.sizeBytes() > maxBytes) {
-            return null;
+    private ActiveHash start(Pending compaction) {
+        long revision = compaction.revision;
+        long previous = compaction.previousRevision;
+        try (ReadScope scope = scopes.open()) {
+            RecordStore.Snapshot log = scope.log();
+            // As in etcd: if this compaction keeps nothing, the records that the previous one kept are still hashed.
+            boolean keepsAny = log.cursor(revision, revision).next() != null || KvHash.anyKeyExists(scope, revision);
+            var hasher = new KvHash.Hasher(scope, log.cursor(0, revision), previous, keepsAny ? revision : previous);
+            return new ActiveHash(compaction, Objects.requireNonNull(scope.tryShare()), hasher);
         }
-        scope = scopes.open();
-        RecordStore.Snapshot log = scope.log();
-        // As in etcd: if this compaction keeps nothing, the records that the previous one kept are still hashed.
-        boolean keepsAny =
-                log.cursor(compaction.revision(), compaction.revision()).next() != null
-                        || KvHash.anyKeyExists(scope, compaction.revision());
-        return new KvHash.Hasher(
-                scope,
-                log.cursor(0, compaction.revision()),
-                compaction.previousRevision(),
-                keepsAny ? compaction.revision() : compaction.previousRevision());
     }
 
     private synchronized void add(KvHash hash) {

@@ -74,12 +74,12 @@ public final class EtcdRecord {
     }
 
     /** Returns the offset of the lease field, or {@code valueStart} if there is none. */
-    private static long leaseStart(MemorySegment memory, long numbersStart, long valueStart) {
-        long at = numbersStart;
-        while (at < valueStart && memory.get(ValueLayout.JAVA_BYTE, at) != TAG_LEASE) {
-            at += 1 + Varint.size(Varint.read(memory, at + 1));
+    private static long leaseStart(MemorySegment memory, long fieldsStart, long valueStart) {
+        long offset = fieldsStart;
+        while (offset < valueStart && memory.get(ValueLayout.JAVA_BYTE, offset) != TAG_LEASE) {
+            offset += 1 + Varint.size(Varint.read(memory, offset + 1));
         }
-        return at;
+        return offset;
     }
 
     public long revision() {
@@ -96,9 +96,9 @@ public final class EtcdRecord {
     }
 
     /** Copies the bucket value into {@code target} at the given offset. */
-    public void writeValue(byte[] target, int at) {
+    public void writeValue(byte[] target, int offset) {
         MemorySegment to = MemorySegment.ofArray(target);
-        long next = at;
+        long next = offset;
         next = copy(start, leaseStart, to, next);
         next = copy(valueStart, end, to, next);
         copy(leaseStart, valueStart, to, next);
@@ -111,9 +111,9 @@ public final class EtcdRecord {
         }
     }
 
-    private long copy(long from, long to, MemorySegment target, long at) {
-        MemorySegment.copy(memory, from, target, at, to - from);
-        return at + to - from;
+    private long copy(long from, long to, MemorySegment target, long offset) {
+        MemorySegment.copy(memory, from, target, offset, to - from);
+        return offset + to - from;
     }
 
     /** Adds the bucket key and value to a checksum, copying through {@code buffer}. */
@@ -157,7 +157,7 @@ public final class EtcdRecord {
             if ((!tombstone && key.length != PUT_BYTES)
                     || key[Long.BYTES] != '_'
                     || (tombstone && key[PUT_BYTES] != 't')) {
-                throw new IOException("the file is damaged: a change has no revision");
+                throw new IOException("the file is corrupt: invalid revision key");
             }
             ByteBuffer numbers = ByteBuffer.wrap(key);
             return new RevisionKey(numbers.getLong(0), numbers.getLong(Long.BYTES + 1), tombstone);

@@ -300,7 +300,7 @@ public final class MvccStore implements AutoCloseable {
         return state.compaction;
     }
 
-    /** Completes with the first corruption found in the files; see {@link RecordStore#corruption}. */
+    /** Returns a future that completes with the first corruption found; see {@link RecordStore#corruption}. */
     public CompletableFuture<CorruptStoreException> corruption() {
         return state.records.corruption();
     }

@@ -7,7 +7,7 @@ package dev.nightjar.core.mvcc;
 import dev.nightjar.core.mvcc.index.KeyBytes;
 import dev.nightjar.core.mvcc.index.KeyScan;
 
-/** What reads will come to, told before they are made. Any thread. */
+/** Estimates the cost of reads before they are admitted. Thread-safe. */
 public final class ReadEstimate {
 
     /** An estimate runs on an event loop, so it gives up after skipping this many deleted keys. */
@@ -20,8 +20,8 @@ public final class ReadEstimate {
     }
 
     /**
-     * Bytes of the newest values of one key, or of the first keys of a range up to a small limit; 0 if the query cannot
-     * be answered, {@link Integer#MAX_VALUE} if they are behind too many deleted keys.
+     * Returns the encoded size of the newest value of one key, or of the first keys of a range up to a small limit.
+     * Returns {@link Integer#MAX_VALUE} if too many deleted keys precede them.
      */
     public long heldBytes(RangeQuery query) {
         if (query.isSingleKey()) {
@@ -33,42 +33,44 @@ public final class ReadEstimate {
             return Integer.MAX_VALUE;
         }
         RangeQuery first = query.atRevision(0).withSort(RangeQuery.SortTarget.KEY, RangeQuery.SortOrder.NONE);
-        try (RangeCursor some = store.piece(first, Long.MAX_VALUE, false)) {
-            return some.bytes();
+        try (RangeCursor cursor = store.piece(first, Long.MAX_VALUE, false)) {
+            return cursor.bytes();
         }
     }
 
     /**
      * Returns the number of index entries that a scan of the range visits, including deleted keys that have not been
-     * compacted. Stops soon after the count exceeds {@code enough}.
+     * compacted. Stops soon after the count exceeds {@code maxEntries}.
      */
-    public long indexEntries(RangeQuery query, long enough) {
-        return countEntries(query, Long.MAX_VALUE, enough);
+    public long indexEntries(RangeQuery query, long maxEntries) {
+        return countEntries(query, Long.MAX_VALUE, maxEntries);
     }
 
-    /** Stops at the end of the chunk in which {@code keys} existing keys or over {@code enough} entries are seen. */
-    private long countEntries(RangeQuery query, long keys, long enough) {
+    /**
+     * Stops after the chunk in which {@code maxKeys} live keys or more than {@code maxEntries} entries have been seen.
+     */
+    private long countEntries(RangeQuery query, long maxKeys, long maxEntries) {
         try (ReadScope scope = store.openScope()) {
             byte[] end = KeyBytes.upperBound(query.key(), query.end());
             KeyScan scan = new KeyScan(scope.index(), query.key(), end, scope.newestRevision(), 0);
-            while (!scan.isDone() && scan.count() < keys && scan.visitedEntries() <= enough) {
+            while (!scan.isDone() && scan.count() < maxKeys && scan.visitedEntries() <= maxEntries) {
                 scan.lockAndReadChunk();
             }
             return scan.visitedEntries();
         }
     }
 
-    /** Memory that {@link MvccStore#cursor} takes of its budget: for an answer in another order than that of keys. */
+    /** Returns the memory that {@link MvccStore#cursor} charges to its budget for sorting. */
     public long sortBytes(RangeQuery query) {
         if (query.countOnly() || query.isInKeyOrder() || query.isSingleKey()) {
             return 0;
         }
         long limit = query.limit();
-        long keys = limit > 0 && limit < Integer.MAX_VALUE ? 2 * limit : Long.MAX_VALUE;
+        long maxKeys = limit > 0 && limit < Integer.MAX_VALUE ? 2 * limit : Long.MAX_VALUE;
         if (store.canCountWithoutScan()) {
-            keys = Math.min(
-                    keys, store.range(query.atRevision(0).withCountOnly()).count());
+            maxKeys = Math.min(
+                    maxKeys, store.range(query.atRevision(0).withCountOnly()).count());
         }
-        return Math.min(keys, Integer.MAX_VALUE) * RangeCursor.SORT_ENTRY_BYTES;
+        return Math.min(maxKeys, Integer.MAX_VALUE) * RangeCursor.SORT_ENTRY_BYTES;
     }
 }

@@ -118,7 +118,7 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
         return shared;
     }
 
-    /** Whether the scope keeps the disk space of a merged segment in use. */
+    /** Returns whether the scope keeps the disk space of a merged segment in use. */
     synchronized boolean holdsDeletedFiles() {
         return snapshots.stream().anyMatch(RecordStore.Snapshot::holdsDeletedFiles);
     }

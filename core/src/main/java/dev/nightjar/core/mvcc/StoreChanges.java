@@ -99,35 +99,28 @@ final class StoreChanges implements ChangeSource {
     @Override
     public byte @Nullable [] previous(Change change) {
         byte[] cached = change.cachedPrevious();
-        if (cached != null || change.previousPlace() == 0) {
-            return cached;
-        }
-        try (ReadScope scope = openScope(change)) {
-            StoredRecord record = change.findPrevious(scope);
-            return record == null ? null : record.body();
-        }
+        return cached != null ? cached : readPrevious(change, record -> record == null ? null : record.body());
     }
 
     @Override
     public int previousLength(Change change) {
-        if (change.previousPlace() == 0) {
-            return -1;
-        }
-        try (ReadScope scope = openScope(change)) {
-            StoredRecord record = change.findPrevious(scope);
-            return record == null ? -1 : record.bodyLength();
-        }
+        return readPrevious(change, record -> record == null ? -1 : record.bodyLength());
     }
 
-    /** A change can outlive its files. The snapshot that replaced them has the same history. */
-    private ReadScope openScope(Change change) {
+    private <T extends @Nullable Object> T readPrevious(Change change, Function<@Nullable StoredRecord, T> read) {
+        if (change.previousPlace() == 0) {
+            return read.apply(null);
+        }
+        // A change can outlive its files. The snapshot that replaced them has the same history.
         ReadScope origin = change.tryOpenOrigin();
-        return origin == null ? scopes.get() : origin;
+        try (ReadScope scope = origin == null ? scopes.get() : origin) {
+            return read.apply(change.findPrevious(scope));
+        }
     }
 
     /**
-     * Finds the changes of a key range in the index. The index has every change from the compacted revision on, since a
-     * transaction changes each key at most once.
+     * Finds the changes of a key range in the index. The index has every change from the compacted revision on, because
+     * a transaction changes each key at most once.
      */
     private static final class ChangeScan extends IndexScan {
 

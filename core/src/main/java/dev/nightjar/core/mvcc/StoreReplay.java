@@ -24,7 +24,7 @@ public final class StoreReplay implements RecordStore.Replay {
     private final KeyIndex index;
     private final Rows rows;
 
-    /** The rows seen since the last ROWS_BEGUN marker; null outside a rewrite. */
+    /** The rows seen since the start of a {@linkplain Rows rewrite}; null outside one. */
     private @Nullable Set<ByteBuffer> rewrittenRows;
 
     public StoreReplay(KeyIndex index, Rows rows) {
@@ -37,14 +37,14 @@ public final class StoreReplay implements RecordStore.Replay {
         switch (record.type()) {
             case PUT -> put(address, record);
             case TOMBSTONE -> index.delete(record.key(), record.revision(), address);
-            case ROW -> row(record.rowType(), record.key(), record.content());
+            case ROW -> putRow(record.rowType(), record.key(), record.content());
             case ROW_REMOVED -> rows.remove(record.rowType(), record.key());
             case ROWS_BEGUN -> rewrittenRows = new HashSet<>();
-            case ROWS_RESET -> rowsReset();
+            case ROWS_RESET -> endRowRewrite();
         }
     }
 
-    private void row(int type, byte[] id, byte[] body) {
+    private void putRow(int type, byte[] id, byte[] body) {
         rows.put(type, id, body);
         if (rewrittenRows != null) {
             rewrittenRows.add(rowKey(type, id));
@@ -62,10 +62,10 @@ public final class StoreReplay implements RecordStore.Replay {
      * Drops the rows that the rewrite did not include. An old segment can still hold a removed row after a merge has
      * dropped the record of its removal.
      */
-    private void rowsReset() {
-        Set<ByteBuffer> written = rewrittenRows;
-        if (written != null) { // otherwise the snapshot was taken during the rewrite and is already accurate
-            rows.retain(row -> written.contains(rowKey(row.type(), row.id())));
+    private void endRowRewrite() {
+        Set<ByteBuffer> rewritten = rewrittenRows;
+        if (rewritten != null) { // otherwise the snapshot was taken during the rewrite and is already accurate
+            rows.retain(putRow -> rewritten.contains(rowKey(putRow.type(), putRow.id())));
             rewrittenRows = null;
         }
     }

@@ -44,7 +44,7 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
     private long omittedRevision;
 
     private FrameInfo current;
-    private volatile long framesBegun;
+    private volatile long framesStarted;
 
     private volatile long framesWritten;
 
@@ -63,8 +63,8 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
     }
 
     @Override
-    public long framesBegun() {
-        return framesBegun;
+    public long framesStarted() {
+        return framesStarted;
     }
 
     @Override
@@ -90,16 +90,14 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
         current = new FrameInfo(current.appliedIndex(), current.appliedTerm(), revision, current.compactedRevision());
     }
 
-    /** Returns the pending frame, beginning one if necessary. */
+    /** Returns the pending frame, starting one if necessary. */
     Frame frame() {
-        Frame begun = frame;
-        if (begun == null) {
+        if (frame == null) {
             beforeFirstWrite.run();
-            begun = records.begin();
-            frame = begun;
-            framesBegun = framesWritten + 1;
+            frame = records.begin();
+            framesStarted = framesWritten + 1;
         }
-        return begun;
+        return frame;
     }
 
     /** Accounts for the change that has just been appended to the pending frame at {@code address}. */
@@ -142,7 +140,7 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
         if (revision > current.revision()) {
             throw new FutureRevisionException();
         }
-        var _ = frame();
+        var _ = frame(); // a compaction needs a frame even if the batch has no records
         current = new FrameInfo(current.appliedIndex(), current.appliedTerm(), current.revision(), revision);
     }
 
@@ -150,14 +148,13 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
         requireBetweenTransactions();
         closeScope();
         current = new FrameInfo(appliedIndex, appliedTerm, current.revision(), current.compactedRevision());
-        Frame written = frame;
-        if (written == null) {
+        if (frame == null) {
             return List.of();
         }
-        rows.rewrite(written);
-        records.append(written, current);
+        rows.rewrite(frame);
+        records.append(frame, current);
         frame = null;
-        framesWritten = framesBegun;
+        framesWritten = framesStarted;
         return takeChanges();
     }
 

@@ -52,13 +52,13 @@ public final class WriteTxn {
     }
 
     /** Returns whether the transaction has changed any key. */
-    public boolean changed() {
+    public boolean hasChanges() {
         return nextSub > 0;
     }
 
     /** Returns the revision that this transaction sees: the base revision, plus one once it has changed a key. */
     public long revision() {
-        return changed() ? baseRevision + 1 : baseRevision;
+        return hasChanges() ? baseRevision + 1 : baseRevision;
     }
 
     /** Returns the newest value of a key, including this transaction's writes, or null if the key does not exist. */
@@ -273,9 +273,9 @@ public final class WriteTxn {
         }
 
         /** Adds the next key, given its tombstone's address and its previous change word. */
-        private void add(Frame onIndexUpdated, long address, long previousWord) {
+        private void add(Frame pending, long address, long previousWord) {
             if (count == 0) {
-                frame = onIndexUpdated;
+                frame = pending;
                 firstAddress = address;
             }
             if (ChangeWord.isLeased(previousWord)) {

@@ -38,11 +38,11 @@ final class KeyValues {
     }
 
     private static void varint(ByteArrayOutputStream out, long value) {
-        long rest = value;
+        long remaining = value;
         do {
-            int low = (int) rest & 0x7f;
-            rest >>>= 7;
-            out.write(rest == 0 ? low : low | 0x80);
-        } while (rest != 0);
+            int low = (int) remaining & 0x7f;
+            remaining >>>= 7;
+            out.write(remaining == 0 ? low : low | 0x80);
+        } while (remaining != 0);
     }
 }

@@ -198,7 +198,7 @@ class MvccStoreModelTest {
             }
         }
         boolean changed = model.events.size() > events;
-        assertThat(txn.changed()).isEqualTo(changed);
+        assertThat(txn.hasChanges()).isEqualTo(changed);
         model.revision += changed ? 1 : 0;
         assertThat(txn.revision()).isEqualTo(model.revision);
         txn.end();

@@ -56,7 +56,7 @@ class MvccStoreTest {
         try (MvccStore store = MvccStore.open(records)) {
             WriteTxn txn = store.begin();
             assertThat(txn.delete(bytes("missing"), ONE).count()).isZero();
-            assertThat(txn.changed()).isFalse();
+            assertThat(txn.hasChanges()).isFalse();
             assertThat(txn.revision()).isEqualTo(1);
             txn.end();
             assertThat(commit(store)).isEmpty();

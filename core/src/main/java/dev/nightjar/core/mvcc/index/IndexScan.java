@@ -128,13 +128,11 @@ public abstract class IndexScan {
                 return;
             }
             int list = index.pages().history(page, slot);
-            if (list != 0) {
-                KeyHistory history = index.history();
-                int last = history.floor(list, toRevision);
-                for (int i = history.floor(list, fromRevision - 1) + 1; i <= last; i++) {
-                    if (!visitor.visit(history.word(list, i), history.address(list, i))) {
-                        return;
-                    }
+            KeyHistory history = index.history();
+            int last = history.floor(list, toRevision);
+            for (int i = history.floor(list, fromRevision - 1) + 1; i <= last; i++) {
+                if (!visitor.visit(history.word(list, i), history.address(list, i))) {
+                    return;
                 }
             }
             if (newest <= toRevision) {

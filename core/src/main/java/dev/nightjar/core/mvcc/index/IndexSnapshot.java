@@ -40,9 +40,7 @@ public final class IndexSnapshot {
 
     // Chunk kinds.
     static final int PAGES = 1;
-
     static final int HISTORY = 2;
-
     static final int ROWS = 3;
 
     /** History pairs copied together with a page; bounds the time that the read lock is held. */
@@ -82,9 +80,9 @@ public final class IndexSnapshot {
         }
     }
 
-    /** Counts the log frames since startup. A frame is begun before it affects the index or rows. Thread-safe. */
+    /** Counts the log frames since startup. A frame is started before it affects the index or rows. Thread-safe. */
     public interface FrameCounter {
-        long framesBegun();
+        long framesStarted();
 
         long framesWritten();
     }
@@ -190,7 +188,7 @@ public final class IndexSnapshot {
         private void copyHistories(int page) {
             KeyHistory history = index.history();
             int count = index.pages().count(page);
-            int head = buffer.position();
+            int countPosition = buffer.position();
             buffer.put((byte) 0); // placeholder for the count; a page has about 100 slots at most
             for (int slot = 0; slot < count; slot++) {
                 int list = index.pages().history(page, slot);
@@ -204,9 +202,9 @@ public final class IndexSnapshot {
                 }
             }
             int end = buffer.position();
-            buffer.put(head, (byte) ((end - head) / 2));
-            for (int at = head + 1; at < end; at += 2) {
-                history.copyTo(index.pages().history(page, buffer.get(at)), buffer.get(at + 1), buffer);
+            buffer.put(countPosition, (byte) ((end - countPosition) / 2));
+            for (int position = countPosition + 1; position < end; position += 2) {
+                history.copyTo(index.pages().history(page, buffer.get(position)), buffer.get(position + 1), buffer);
             }
         }
 
@@ -216,7 +214,7 @@ public final class IndexSnapshot {
          * @param target receives the keys, which are written after the lock is released
          */
         private void copyLongKeySlots(LeafPages pages, int page, List<byte[]> target) {
-            int head = buffer.position();
+            int countPosition = buffer.position();
             buffer.put((byte) 0);
             for (int slot = 0; slot < pages.count(page); slot++) {
                 int number = pages.longKey(page, slot);
@@ -225,7 +223,7 @@ public final class IndexSnapshot {
                     target.add(pages.longKeys().get(number));
                 }
             }
-            buffer.put(head, (byte) target.size());
+            buffer.put(countPosition, (byte) target.size());
         }
 
         /** Writes the remainder of a long history in chunks. It cannot change, because compaction is paused. */
@@ -257,7 +255,7 @@ public final class IndexSnapshot {
                 putBytes(row.id());
                 putBytes(row.body());
             }
-            requiredFrames = frames.framesBegun();
+            requiredFrames = frames.framesStarted();
             flush(ROWS);
             if (!remainingRows.hasNext()) {
                 state = State.AWAITING_COMMIT;

@@ -93,9 +93,9 @@ final class KeyHistory implements AutoCloseable {
             target = move(target, 0, Math.multiplyExact(2, count));
         }
         MemorySegment slab = slab(target);
-        long at = pair(target, count);
-        slab.set(I64, at, word);
-        slab.set(I64, at + 8, address);
+        long offset = pair(target, count);
+        slab.set(I64, offset, word);
+        slab.set(I64, offset + 8, address);
         setCount(target, count + 1);
         return target;
     }
@@ -116,8 +116,11 @@ final class KeyHistory implements AutoCloseable {
         slab(id).set(I64, pair(id, index) + 8, address);
     }
 
-    /** Returns the index of the newest change at or below a revision, or -1 if there is none. */
+    /** Returns the index of the newest change at or below a revision, or -1 if there is none or {@code id} is 0. */
     int floor(int id, long revision) {
+        if (id == 0) {
+            return -1;
+        }
         MemorySegment slab = slab(id);
         int low = 0;
         int high = count(id);

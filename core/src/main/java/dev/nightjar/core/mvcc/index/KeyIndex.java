@@ -50,8 +50,8 @@ public final class KeyIndex implements AutoCloseable {
     }
 
     /**
-     * Returns the lock that guards the index. It is not reentrant. Every holder does a bounded amount of work: a write
-     * one key, compaction one page, and a scan {@link IndexScan#CHUNK_ENTRIES} entries.
+     * Returns the lock that guards the index. It is not reentrant. It is held only briefly: for one key by a write, for
+     * one page by compaction, and for {@link IndexScan#CHUNK_ENTRIES} entries by a scan.
      */
     public StampedLock lock() {
         return lock;
@@ -170,12 +170,12 @@ public final class KeyIndex implements AutoCloseable {
             }
             return;
         }
-        InnerNode below = node.nodes[child];
-        write(below, key, last);
-        if (below.isOverfull()) {
-            InnerNode right = below.split();
-            node.counts[child] = below.total();
-            node.insertNode(child + 1, below.splitSeparator, right, right.total());
+        InnerNode childNode = node.nodes[child];
+        write(childNode, key, last);
+        if (childNode.isOverfull()) {
+            InnerNode right = childNode.split();
+            node.counts[child] = childNode.total();
+            node.insertNode(child + 1, childNode.splitSeparator, right, right.total());
         } else {
             node.counts[child] += liveDelta;
         }
@@ -283,7 +283,7 @@ public final class KeyIndex implements AutoCloseable {
             return word;
         }
         int list = pages.history(page, slot);
-        int index = list == 0 ? -1 : history.floor(list, revision);
+        int index = history.floor(list, revision);
         return index < 0 ? 0 : history.word(list, index);
     }
 
@@ -294,9 +294,6 @@ public final class KeyIndex implements AutoCloseable {
             return ChangeWord.isTombstone(word) ? 0 : pages.address(page, slot);
         }
         int list = pages.history(page, slot);
-        if (list == 0) {
-            return 0;
-        }
         int index = history.floor(list, revision);
         return index < 0 || ChangeWord.isTombstone(history.word(list, index)) ? 0 : history.address(list, index);
     }
@@ -329,7 +326,7 @@ public final class KeyIndex implements AutoCloseable {
 
     private boolean updateOlderAddress(int page, int slot, long revision, long address) {
         int list = pages.history(page, slot);
-        int index = list == 0 ? -1 : history.floor(list, revision);
+        int index = history.floor(list, revision);
         if (index < 0 || ChangeWord.revision(history.word(list, index)) != revision) {
             return false;
         }
@@ -362,7 +359,7 @@ public final class KeyIndex implements AutoCloseable {
             return true;
         }
         int list = pages.history(page, slot);
-        int index = list == 0 ? -1 : history.floor(list, revision);
+        int index = history.floor(list, revision);
         if (index < 0 || history.address(list, index) != oldAddress) {
             return false;
         }

@@ -42,6 +42,23 @@ final class LeafPages implements AutoCloseable {
     /** Small, because even an empty index allocates one slab. */
     private static final int PAGES_PER_SLAB = 64;
 
+    // Offsets of the header fields.
+    private static final int SLOT_COUNT = 0;
+    private static final int PREFIX_LENGTH = 2;
+    private static final int PREFIX_OFFSET = 4;
+    private static final int HEAP_START = 6;
+    private static final int DEAD_BYTES = 8;
+    private static final int LIVE_SLOTS = 10;
+
+    // Offsets of the slot fields; the suffix offset is at 0. The payload starts at HISTORY.
+    private static final int SUFFIX_LENGTH = 2;
+    private static final int HEAD = 4;
+    private static final int HISTORY = 8;
+    private static final int VERSION = 12;
+    private static final int WORD = 16;
+    private static final int CREATE_REVISION = 24;
+    private static final int ADDRESS = 32;
+
     private final SlabAllocator allocator = new SlabAllocator((long) PAGES_PER_SLAB * PAGE_BYTES, PAGE_BYTES);
     private final LongKeys longKeys = new LongKeys();
     private ByteBuffer[] slabs = new ByteBuffer[0];
@@ -92,7 +109,7 @@ final class LeafPages implements AutoCloseable {
         int base = base(page);
         slab.putLong(base, 0);
         slab.putLong(base + 8, 0);
-        slab.putShort(base + 6, (short) PAGE_BYTES);
+        slab.putShort(base + HEAP_START, (short) PAGE_BYTES);
     }
 
     ByteBuffer slab(int page) {
@@ -111,28 +128,32 @@ final class LeafPages implements AutoCloseable {
     // ---- page header
 
     int count(int page) {
-        return u16(page, 0);
+        return u16(page, SLOT_COUNT);
     }
 
     int prefixLength(int page) {
-        return u16(page, 2);
+        return u16(page, PREFIX_LENGTH);
     }
 
     int live(int page) {
-        return u16(page, 10);
+        return u16(page, LIVE_SLOTS);
     }
 
     void addLive(int page, int delta) {
-        setU16(page, 10, live(page) + delta);
+        setU16(page, LIVE_SLOTS, live(page) + delta);
     }
 
     /** Returns the bytes used by the header, slots, suffixes and prefix. */
     int usedBytes(int page) {
-        return PAGE_BYTES - u16(page, 6) - u16(page, 8) + HEADER_BYTES + count(page) * SLOT_BYTES;
+        return PAGE_BYTES - u16(page, HEAP_START) - u16(page, DEAD_BYTES) + HEADER_BYTES + count(page) * SLOT_BYTES;
     }
 
     private int u16(int page, int field) {
-        return Short.toUnsignedInt(slab(page).getShort(base(page) + field));
+        return u16(slab(page), base(page) + field);
+    }
+
+    private static int u16(ByteBuffer buffer, int position) {
+        return Short.toUnsignedInt(buffer.getShort(position));
     }
 
     private void setU16(int page, int field, int value) {
@@ -146,48 +167,53 @@ final class LeafPages implements AutoCloseable {
     }
 
     int history(int page, int slot) {
-        return slab(page).getInt(slot(page, slot) + 8);
+        return slab(page).getInt(slot(page, slot) + HISTORY);
     }
 
     void setHistory(int page, int slot, int history) {
-        slab(page).putInt(slot(page, slot) + 8, history);
+        slab(page).putInt(slot(page, slot) + HISTORY, history);
     }
 
     int version(int page, int slot) {
-        return slab(page).getInt(slot(page, slot) + 12);
+        return slab(page).getInt(slot(page, slot) + VERSION);
     }
 
     void setVersion(int page, int slot, int version) {
-        slab(page).putInt(slot(page, slot) + 12, version);
+        slab(page).putInt(slot(page, slot) + VERSION, version);
     }
 
     long word(int page, int slot) {
-        return slab(page).getLong(slot(page, slot) + 16);
+        return slab(page).getLong(slot(page, slot) + WORD);
     }
 
     void setWord(int page, int slot, long word) {
-        slab(page).putLong(slot(page, slot) + 16, word);
+        slab(page).putLong(slot(page, slot) + WORD, word);
     }
 
     long createRevision(int page, int slot) {
-        return slab(page).getLong(slot(page, slot) + 24);
+        return slab(page).getLong(slot(page, slot) + CREATE_REVISION);
     }
 
     void setCreateRevision(int page, int slot, long revision) {
-        slab(page).putLong(slot(page, slot) + 24, revision);
+        slab(page).putLong(slot(page, slot) + CREATE_REVISION, revision);
     }
 
     long address(int page, int slot) {
-        return slab(page).getLong(slot(page, slot) + 32);
+        return slab(page).getLong(slot(page, slot) + ADDRESS);
     }
 
     void setAddress(int page, int slot, long address) {
-        slab(page).putLong(slot(page, slot) + 32, address);
+        slab(page).putLong(slot(page, slot) + ADDRESS, address);
     }
 
     /** Copies everything but the key from one slot to another. */
     void copyPayload(int fromPage, int fromSlot, int toPage, int toSlot) {
-        slab(toPage).put(slot(toPage, toSlot) + 8, slab(fromPage), slot(fromPage, fromSlot) + 8, SLOT_BYTES - 8);
+        slab(toPage)
+                .put(
+                        slot(toPage, toSlot) + HISTORY,
+                        slab(fromPage),
+                        slot(fromPage, fromSlot) + HISTORY,
+                        SLOT_BYTES - HISTORY);
     }
 
     // ---- index snapshots
@@ -196,11 +222,11 @@ final class LeafPages implements AutoCloseable {
     void copyTo(int page, ByteBuffer target) {
         ByteBuffer slab = slab(page);
         int slotsEnd = HEADER_BYTES + count(page) * SLOT_BYTES;
-        int heap = u16(page, 6);
-        int at = target.position();
-        target.put(at, slab, base(page), slotsEnd);
-        target.put(at + slotsEnd, slab, base(page) + heap, PAGE_BYTES - heap);
-        target.position(at + slotsEnd + PAGE_BYTES - heap);
+        int heap = u16(page, HEAP_START);
+        int position = target.position();
+        target.put(position, slab, base(page), slotsEnd);
+        target.put(position + slotsEnd, slab, base(page) + heap, PAGE_BYTES - heap);
+        target.position(position + slotsEnd + PAGE_BYTES - heap);
     }
 
     /** Returns whether a page written by {@link #copyTo} has no slots. */
@@ -214,8 +240,8 @@ final class LeafPages implements AutoCloseable {
      * @throws IllegalStateException if the page is malformed
      */
     int copyFrom(ByteBuffer source) {
-        int slotsEnd = HEADER_BYTES + Short.toUnsignedInt(source.getShort(source.position())) * SLOT_BYTES;
-        int heap = Short.toUnsignedInt(source.getShort(source.position() + 6));
+        int slotsEnd = HEADER_BYTES + u16(source, source.position()) * SLOT_BYTES;
+        int heap = u16(source, source.position() + HEAP_START);
         if (slotsEnd > heap || heap > PAGE_BYTES) {
             throw new IllegalStateException("not the copy of a page");
         }
@@ -232,7 +258,7 @@ final class LeafPages implements AutoCloseable {
     /** Replaces a slot's id in {@link LongKeys}. */
     void setLongKey(int page, int slot, int longKey) {
         ByteBuffer slab = slab(page);
-        int offset = Short.toUnsignedInt(slab.getShort(slot(page, slot)));
+        int offset = u16(slab, slot(page, slot));
         slab.putInt(base(page) + offset, longKey);
     }
 
@@ -242,17 +268,17 @@ final class LeafPages implements AutoCloseable {
     byte[] key(int page, int slot) {
         ByteBuffer slab = slab(page);
         int base = base(page);
-        int at = slot(page, slot);
-        int length = Short.toUnsignedInt(slab.getShort(at + 2));
-        int offset = Short.toUnsignedInt(slab.getShort(at));
+        int position = slot(page, slot);
+        int length = u16(slab, position + SUFFIX_LENGTH);
+        int offset = u16(slab, position);
         if (length == LONG_KEY) {
             return longKeys.get(slab.getInt(base + offset));
         }
-        int prefix = Short.toUnsignedInt(slab.getShort(base + 2));
+        int prefix = u16(slab, base + PREFIX_LENGTH);
         byte[] key = new byte[prefix + length];
-        int prefixAt = base + Short.toUnsignedInt(slab.getShort(base + 4));
-        slab.get(prefixAt, key, 0, prefix);
-        int head = slab.getInt(at + 4);
+        int prefixPosition = base + u16(slab, base + PREFIX_OFFSET);
+        slab.get(prefixPosition, key, 0, prefix);
+        int head = slab.getInt(position + HEAD);
         for (int i = 0; i < Math.min(HEAD_BYTES, length); i++) {
             key[prefix + i] = (byte) (head >>> (24 - 8 * i));
         }
@@ -266,10 +292,10 @@ final class LeafPages implements AutoCloseable {
     int find(int page, byte[] key) {
         ByteBuffer slab = slab(page);
         int base = base(page);
-        int count = Short.toUnsignedInt(slab.getShort(base));
-        int prefix = Short.toUnsignedInt(slab.getShort(base + 2));
+        int count = u16(slab, base + SLOT_COUNT);
+        int prefix = u16(slab, base + PREFIX_LENGTH);
         if (prefix > 0) {
-            int side = KeyBytes.comparePrefix(slab, base + Short.toUnsignedInt(slab.getShort(base + 4)), prefix, key);
+            int side = KeyBytes.comparePrefix(slab, base + u16(slab, base + PREFIX_OFFSET), prefix, key);
             if (side != 0) {
                 return side < 0 ? -1 - count : -1;
             }
@@ -279,10 +305,10 @@ final class LeafPages implements AutoCloseable {
         int high = count;
         while (low < high) {
             int middle = (low + high) >>> 1;
-            int at = base + HEADER_BYTES + middle * SLOT_BYTES;
-            int order = Integer.compareUnsigned(slab.getInt(at + 4), head);
+            int position = base + HEADER_BYTES + middle * SLOT_BYTES;
+            int order = Integer.compareUnsigned(slab.getInt(position + HEAD), head);
             if (order == 0) {
-                order = compareSuffix(slab, base, at, key, prefix);
+                order = compareSuffix(slab, base, position, key, prefix);
             }
             if (order == 0) {
                 return middle;
@@ -302,9 +328,9 @@ final class LeafPages implements AutoCloseable {
         return slot < 0 ? -1 - slot : slot;
     }
 
-    private int compareSuffix(ByteBuffer slab, int base, int slotAt, byte[] key, int prefix) {
-        int length = Short.toUnsignedInt(slab.getShort(slotAt + 2));
-        int offset = Short.toUnsignedInt(slab.getShort(slotAt));
+    private int compareSuffix(ByteBuffer slab, int base, int slotPosition, byte[] key, int prefix) {
+        int length = u16(slab, slotPosition + SUFFIX_LENGTH);
+        int offset = u16(slab, slotPosition);
         if (length == LONG_KEY) {
             return Arrays.compareUnsigned(longKeys.get(slab.getInt(base + offset)), key);
         }
@@ -320,14 +346,15 @@ final class LeafPages implements AutoCloseable {
 
     /** Sets the prefix of an empty page. */
     void setPrefix(int page, byte[] key, int length) {
-        setU16(page, 2, length);
-        setU16(page, 4, length == 0 ? 0 : store(page, key, 0, length));
+        setU16(page, PREFIX_LENGTH, length);
+        setU16(page, PREFIX_OFFSET, length == 0 ? 0 : store(page, key, 0, length));
     }
 
     /** Returns whether a key starts with the page's prefix. */
     boolean sharesPrefix(int page, byte[] key) {
         int prefix = prefixLength(page);
-        return prefix == 0 || KeyBytes.comparePrefix(slab(page), base(page) + u16(page, 4), prefix, key) == 0;
+        return prefix == 0
+                || KeyBytes.comparePrefix(slab(page), base(page) + u16(page, PREFIX_OFFSET), prefix, key) == 0;
     }
 
     /** Returns the heap bytes that a key needs in a page with the given prefix length. */
@@ -337,7 +364,7 @@ final class LeafPages implements AutoCloseable {
 
     /** Returns whether a key that shares the prefix fits without rewriting the page. */
     boolean fits(int page, byte[] key) {
-        int freeBytes = u16(page, 6) - HEADER_BYTES - count(page) * SLOT_BYTES;
+        int freeBytes = u16(page, HEAP_START) - HEADER_BYTES - count(page) * SLOT_BYTES;
         return freeBytes >= SLOT_BYTES + heapBytes(key, prefixLength(page));
     }
 
@@ -345,12 +372,12 @@ final class LeafPages implements AutoCloseable {
     void insert(int page, int slot, byte[] key, int longKey) {
         ByteBuffer slab = slab(page);
         int count = count(page);
-        if (u16(page, 6) < HEADER_BYTES + (count + 1) * SLOT_BYTES) {
+        if (u16(page, HEAP_START) < HEADER_BYTES + (count + 1) * SLOT_BYTES) {
             throw new IllegalStateException("index page overflow");
         }
-        int at = slot(page, slot);
-        slab.put(at + SLOT_BYTES, slab, at, (count - slot) * SLOT_BYTES);
-        setU16(page, 0, count + 1);
+        int position = slot(page, slot);
+        slab.put(position + SLOT_BYTES, slab, position, (count - slot) * SLOT_BYTES);
+        setU16(page, SLOT_COUNT, count + 1);
         int prefix = prefixLength(page);
         int length = key.length - prefix;
         int offset = 0;
@@ -361,30 +388,28 @@ final class LeafPages implements AutoCloseable {
         } else if (length > HEAD_BYTES) {
             offset = store(page, key, prefix + HEAD_BYTES, length - HEAD_BYTES);
         }
-        slab.putShort(at, (short) offset);
-        slab.putShort(at + 2, (short) length);
-        slab.putInt(at + 4, KeyBytes.head(key, prefix));
+        slab.putShort(position, (short) offset);
+        slab.putShort(position + SUFFIX_LENGTH, (short) length);
+        slab.putInt(position + HEAD, KeyBytes.head(key, prefix));
     }
 
     /** Returns the id of a slot's key in {@link LongKeys}, or -1 if the key is inline. */
     int longKey(int page, int slot) {
-        int at = slot(page, slot);
+        int position = slot(page, slot);
         ByteBuffer slab = slab(page);
-        return Short.toUnsignedInt(slab.getShort(at + 2)) == LONG_KEY
-                ? slab.getInt(base(page) + Short.toUnsignedInt(slab.getShort(at)))
-                : -1;
+        return u16(slab, position + SUFFIX_LENGTH) == LONG_KEY ? slab.getInt(base(page) + u16(slab, position)) : -1;
     }
 
     /** Removes a slot whose history list and long key have already been released. */
     void remove(int page, int slot) {
         ByteBuffer slab = slab(page);
         int count = count(page);
-        int at = slot(page, slot);
-        int length = Short.toUnsignedInt(slab.getShort(at + 2));
+        int position = slot(page, slot);
+        int length = u16(slab, position + SUFFIX_LENGTH);
         int heap = length == LONG_KEY ? Integer.BYTES : Math.max(0, length - HEAD_BYTES);
-        setU16(page, 8, u16(page, 8) + heap);
-        slab.put(at, slab, at + SLOT_BYTES, (count - slot - 1) * SLOT_BYTES);
-        setU16(page, 0, count - 1);
+        setU16(page, DEAD_BYTES, u16(page, DEAD_BYTES) + heap);
+        slab.put(position, slab, position + SLOT_BYTES, (count - slot - 1) * SLOT_BYTES);
+        setU16(page, SLOT_COUNT, count - 1);
     }
 
     private int store(int page, byte[] bytes, int from, int length) {
@@ -394,11 +419,11 @@ final class LeafPages implements AutoCloseable {
     }
 
     private int reserve(int page, int bytes) {
-        int offset = u16(page, 6) - bytes;
+        int offset = u16(page, HEAP_START) - bytes;
         if (offset < HEADER_BYTES + count(page) * SLOT_BYTES) {
             throw new IllegalStateException("index page overflow");
         }
-        setU16(page, 6, offset);
+        setU16(page, HEAP_START, offset);
         return offset;
     }
 

@@ -73,7 +73,7 @@ public final class HistoryWriter implements AutoCloseable {
     /** Starts a change. A revision never spans frames, however large it is. */
     private void beginChange(long revision, int sub) {
         if (revision < last.revision()) {
-            throw new IllegalArgumentException("revision " + revision + " behind " + last.revision());
+            throw new IllegalArgumentException("revision " + revision + " is lower than " + last.revision());
         }
         if (revision > last.revision() && frame.length() >= FRAME_BYTES) {
             records.append(frame, last);

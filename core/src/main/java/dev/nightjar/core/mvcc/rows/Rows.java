@@ -12,7 +12,6 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
 import java.util.NoSuchElementException;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Predicate;
@@ -22,11 +21,11 @@ import org.jspecify.annotations.Nullable;
  * All rows of a store: the latest body for each type and id. Modified by the apply thread; any thread may read.
  *
  * <p>The log keeps every row record ever written. When obsolete records outweigh live ones, all live rows are rewritten
- * between a BEGUN and a RESET marker, after which the records before BEGUN can be dropped. There may be millions of
+ * between a BEGIN and an END marker, after which the records before BEGIN can be dropped. There may be millions of
  * rows, so the rewrite is spread over many frames:
  *
  * <pre>
- *   frames    … | old records | BEGUN a b | c' d | e RESET | …     c was updated during the rewrite
+ *   frames    … | old records | BEGIN a b | c' d | e END | …     c was updated during the rewrite
  * </pre>
  */
 public final class Rows {
@@ -215,19 +214,9 @@ public final class Rows {
 
         @Override
         public Iterator<Row> rows() {
-            Iterator<Map.Entry<byte[], byte[]>> entries = bodies.entrySet().iterator();
-            return new Iterator<>() {
-                @Override
-                public boolean hasNext() {
-                    return entries.hasNext();
-                }
-
-                @Override
-                public Row next() {
-                    Map.Entry<byte[], byte[]> entry = entries.next();
-                    return new Row(type, entry.getKey(), entry.getValue());
-                }
-            };
+            return bodies.entrySet().stream()
+                    .map(entry -> new Row(type, entry.getKey(), entry.getValue()))
+                    .iterator();
         }
     }
 }

@@ -33,7 +33,7 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** Segments, files and the log as a whole; the image is {@code IndexSnapshotCheckTest}'s. */
+/** Offline checks of the segments and the directory layout. */
 class StoreCheckTest {
 
     private static final Path COPY = Path.of("/copy");

@@ -23,7 +23,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
-/** Many rows. That they survive every fault is {@code StoreFaultTest}'s. */
+/** Rewriting large numbers of rows. {@code StoreFaultTest} covers crash safety. */
 class RowsTest {
     private static final int ROWS = 20_000;
     private static final int BATCH = 1000;
