@@ -4,7 +4,6 @@
  */
 package dev.nightjar.core.mvcc.index;
 
-import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
@@ -48,10 +47,10 @@ final class KeyHistory implements AutoCloseable {
     private static final ValueLayout.OfLong I64 = ValueLayout.JAVA_LONG.withOrder(ByteOrder.LITTLE_ENDIAN);
 
     /** Owns the shared slabs, which live until the history is closed. */
-    private final Arena arena = Arena.ofShared();
+    private final SlabAllocator allocator = new SlabAllocator(SLAB_BYTES, Long.BYTES);
 
     /** Owners of the dedicated slabs, by slab number. */
-    private final Map<Integer, Arena> dedicatedArenas = new HashMap<>();
+    private final Map<Integer, SlabAllocator> dedicatedAllocators = new HashMap<>();
 
     private final List<MemorySegment> slabs = new ArrayList<>();
     private final List<Integer> freeSlabNumbers = new ArrayList<>();
@@ -71,8 +70,8 @@ final class KeyHistory implements AutoCloseable {
 
     @Override
     public void close() {
-        dedicatedArenas.values().forEach(Arena::close);
-        arena.close();
+        dedicatedAllocators.values().forEach(SlabAllocator::close);
+        allocator.close();
     }
 
     /** Returns the off-heap bytes allocated. */
@@ -222,9 +221,9 @@ final class KeyHistory implements AutoCloseable {
     private int allocate(int capacity) {
         int id;
         if (capacity > MAX_SHARED_CAPACITY) {
-            Arena owner = Arena.ofShared();
-            int slab = addSlab(owner, HEADER_BYTES + (long) capacity * PAIR_BYTES);
-            dedicatedArenas.put(slab, owner);
+            SlabAllocator owner = new SlabAllocator(HEADER_BYTES + (long) capacity * PAIR_BYTES, Long.BYTES);
+            int slab = addSlab(owner);
+            dedicatedAllocators.put(slab, owner);
             id = slab << SLAB_BITS;
         } else {
             int order = Integer.numberOfTrailingZeros(capacity);
@@ -243,7 +242,7 @@ final class KeyHistory implements AutoCloseable {
 
     private int carve(int bytes) {
         if (currentOffset + bytes > SLAB_BYTES) {
-            currentSlab = addSlab(arena, SLAB_BYTES);
+            currentSlab = addSlab(allocator);
             // Skip offset 0, because id 0 means "no list".
             currentOffset = HEADER_BYTES;
         }
@@ -253,11 +252,11 @@ final class KeyHistory implements AutoCloseable {
     }
 
     /** Allocates a slab and returns its number. */
-    private int addSlab(Arena owner, long bytes) {
+    private int addSlab(SlabAllocator owner) {
         if (freeSlabNumbers.isEmpty() && slabs.size() == MAX_SLABS) {
             throw new OutOfMemoryError("more than " + MAX_SLABS + " slabs of " + SLAB_BYTES + " bytes");
         }
-        MemorySegment slab = owner.allocate(bytes, Long.BYTES);
+        MemorySegment slab = owner.next();
         if (freeSlabNumbers.isEmpty()) {
             slabs.add(slab);
             return slabs.size() - 1;
@@ -275,7 +274,7 @@ final class KeyHistory implements AutoCloseable {
             int slab = id >>> SLAB_BITS;
             slabs.set(slab, MemorySegment.NULL);
             freeSlabNumbers.add(slab);
-            Objects.requireNonNull(dedicatedArenas.remove(slab)).close();
+            Objects.requireNonNull(dedicatedAllocators.remove(slab)).close();
             return;
         }
         int order = Integer.numberOfTrailingZeros(capacity);

@@ -12,7 +12,7 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Allocates off-heap slabs for index pages. Used by the thread that modifies the index. Page faults dominate the time
+ * Allocates off-heap slabs of one size. Used by the thread that modifies the index. Page faults dominate the time
  * to load a snapshot, so a background thread can preallocate slabs during the load.
  */
 final class SlabAllocator implements AutoCloseable {
