@@ -25,7 +25,7 @@ public final class AlarmRegistry {
     private static final byte[] NO_BODY = {};
 
     private final MvccStore store;
-    private volatile Set<AlarmMember> view = Set.of();
+    private volatile Set<AlarmMember> alarms = Set.of();
 
     public AlarmRegistry(MvccStore store) {
         this.store = store;
@@ -38,7 +38,7 @@ public final class AlarmRegistry {
         for (Row row : store.rows(RowTypes.ALARM)) {
             raised.add(parse(row.id()));
         }
-        view = Set.copyOf(raised);
+        alarms = Set.copyOf(raised);
     }
 
     /** Executes a request and returns the alarms that it lists or changes. Apply thread only, inside a batch. */
@@ -57,16 +57,16 @@ public final class AlarmRegistry {
     }
 
     public Collection<AlarmMember> all() {
-        return view;
+        return alarms;
     }
 
     /** Returns whether any member has raised an alarm of this type. */
     public boolean isRaised(AlarmType type) {
-        return view.stream().anyMatch(alarm -> alarm.getAlarm() == type);
+        return alarms.stream().anyMatch(alarm -> alarm.getAlarm() == type);
     }
 
     private List<AlarmMember> select(AlarmType type) {
-        return view.stream()
+        return alarms.stream()
                 .filter(alarm -> type == AlarmType.NONE || alarm.getAlarm() == type)
                 .toList();
     }
@@ -76,20 +76,20 @@ public final class AlarmRegistry {
             return List.of();
         }
         store.putRow(RowTypes.ALARM, alarm.toByteArray(), NO_BODY);
-        Set<AlarmMember> raised = new LinkedHashSet<>(view);
+        Set<AlarmMember> raised = new LinkedHashSet<>(alarms);
         raised.add(alarm);
-        view = Set.copyOf(raised);
+        alarms = Set.copyOf(raised);
         return List.of(alarm);
     }
 
     private List<AlarmMember> clear(AlarmMember alarm) {
-        if (!view.contains(alarm)) {
+        if (!alarms.contains(alarm)) {
             return List.of();
         }
         store.removeRow(RowTypes.ALARM, alarm.toByteArray());
-        Set<AlarmMember> raised = new LinkedHashSet<>(view);
+        Set<AlarmMember> raised = new LinkedHashSet<>(alarms);
         raised.remove(alarm);
-        view = Set.copyOf(raised);
+        alarms = Set.copyOf(raised);
         return List.of(alarm);
     }
 

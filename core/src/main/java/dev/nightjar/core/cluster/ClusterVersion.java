@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ClusterVersion {
     /** The version of a cluster that has not recorded one. No release is older. */
-    private static final MinorVersion FIRST = new MinorVersion(3, 7);
+    private static final MinorVersion INITIAL = new MinorVersion(3, 7);
 
     private static final byte[] DECIDED_ROW = bytes("version");
     private static final byte[] TARGET_ROW = bytes("downgrade");
@@ -48,7 +48,7 @@ public final class ClusterVersion {
 
     private static State read(MvccStore store) {
         MinorVersion decided = row(store, DECIDED_ROW);
-        return new State(decided == null ? FIRST : decided, row(store, TARGET_ROW));
+        return new State(decided == null ? INITIAL : decided, row(store, TARGET_ROW));
     }
 
     private static @Nullable MinorVersion row(MvccStore store, byte[] id) {
@@ -80,14 +80,14 @@ public final class ClusterVersion {
 
     /** Returns the error that prevents a downgrade to the version, or null if it is allowed. */
     public @Nullable ApiError check(String version) {
-        MinorVersion asked = MinorVersion.parse(version);
-        if (asked == null) {
+        MinorVersion requested = MinorVersion.parse(version);
+        if (requested == null) {
             return ApiError.DOWNGRADE_FORMAT;
         }
         if (isLowered()) {
             return ApiError.DOWNGRADE_IN_PROGRESS;
         }
-        return asked.equals(state.decided.before()) ? null : ApiError.DOWNGRADE_TARGET;
+        return requested.equals(state.decided.previous()) ? null : ApiError.DOWNGRADE_TARGET;
     }
 
     /** Starts a downgrade; returns the error, or null on success. */
@@ -95,8 +95,8 @@ public final class ClusterVersion {
         ApiError error = check(version);
         if (error == null) {
             MinorVersion decided = state.decided;
-            put(TARGET_ROW, decided.before());
-            state = new State(decided, decided.before());
+            put(TARGET_ROW, decided.previous());
+            state = new State(decided, decided.previous());
         }
         return error;
     }
@@ -141,13 +141,13 @@ public final class ClusterVersion {
 
         /** Parses a version with or without a patch number; returns null if it is malformed. */
         public static @Nullable MinorVersion parse(String text) {
-            Matcher parts = FORMAT.matcher(text);
-            return parts.matches()
-                    ? new MinorVersion(Integer.parseInt(parts.group(1)), Integer.parseInt(parts.group(2)))
+            Matcher matcher = FORMAT.matcher(text);
+            return matcher.matches()
+                    ? new MinorVersion(Integer.parseInt(matcher.group(1)), Integer.parseInt(matcher.group(2)))
                     : null;
         }
 
-        MinorVersion before() {
+        MinorVersion previous() {
             return new MinorVersion(major, minor - 1);
         }
 

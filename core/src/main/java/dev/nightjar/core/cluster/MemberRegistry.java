@@ -32,7 +32,7 @@ public final class MemberRegistry {
 
     private final MvccStore store;
     private final TreeMap<Long, Member> members = new TreeMap<>(UNSIGNED);
-    private volatile List<Member> view = List.of();
+    private volatile List<Member> memberList = List.of();
     private volatile Map<Long, Member> removed = Map.of();
 
     public MemberRegistry(MvccStore store) {
@@ -45,7 +45,7 @@ public final class MemberRegistry {
         members.clear();
         members.putAll(read(RowTypes.MEMBER));
         removed = Map.copyOf(read(RowTypes.REMOVED_MEMBER));
-        view = List.copyOf(members.values());
+        memberList = List.copyOf(members.values());
     }
 
     private Map<Long, Member> read(int rowType) {
@@ -64,31 +64,32 @@ public final class MemberRegistry {
      * Records the name and client URLs that a member has published. The other fields are used only if the member is
      * new, as during bootstrap.
      */
-    public void set(Member told) {
-        Member known = members.get(told.getID());
-        if (known != null) {
-            put(known.toBuilder()
-                    .setName(told.getName())
+    public void set(Member published) {
+        Member existing = members.get(published.getID());
+        if (existing != null) {
+            put(existing.toBuilder()
+                    .setName(published.getName())
                     .clearClientURLs()
-                    .addAllClientURLs(told.getClientURLsList())
+                    .addAllClientURLs(published.getClientURLsList())
                     .build());
-        } else if (!removed.containsKey(told.getID())) {
-            put(told);
+        } else if (!removed.containsKey(published.getID())) {
+            put(published);
         }
     }
 
     /** Adds a member that has not started yet. */
-    public @Nullable ApiError add(Member member, long mostLearners) {
+    public @Nullable ApiError add(Member member, long maxLearners) {
         if (removed.containsKey(member.getID())) {
             return ApiError.MEMBER_NOT_FOUND;
         }
         if (members.containsKey(member.getID())) {
             return ApiError.MEMBER_EXISTS;
         }
-        if (isTaken(member.getPeerURLsList(), members.values())) {
+        if (isAnyUrlInUse(member.getPeerURLsList(), members.values())) {
             return ApiError.PEER_URL_EXISTS;
         }
-        if (member.getIsLearner() && view.stream().filter(Member::getIsLearner).count() >= mostLearners) {
+        if (member.getIsLearner()
+                && memberList.stream().filter(Member::getIsLearner).count() >= maxLearners) {
             return ApiError.TOO_MANY_LEARNERS;
         }
         put(member);
@@ -100,7 +101,7 @@ public final class MemberRegistry {
         Member member = members.get(id);
         ApiError error = checkRemove(id);
         if (member != null && error == null) {
-            forget(member);
+            markRemoved(member);
         }
         return error;
     }
@@ -111,7 +112,8 @@ public final class MemberRegistry {
         if (member == null) {
             return ApiError.MEMBER_NOT_FOUND;
         }
-        if (!member.getIsLearner() && view.stream().noneMatch(other -> other.getID() != id && isStartedVoter(other))) {
+        if (!member.getIsLearner()
+                && memberList.stream().noneMatch(other -> other.getID() != id && isStartedVoter(other))) {
             return ApiError.MEMBERS_NOT_STARTED;
         }
         return null;
@@ -119,7 +121,7 @@ public final class MemberRegistry {
 
     /** Returns the member with this ID, or null. */
     public @Nullable Member find(long id) {
-        for (Member member : view) {
+        for (Member member : memberList) {
             if (member.getID() == id) {
                 return member;
             }
@@ -129,9 +131,9 @@ public final class MemberRegistry {
 
     /** Permanently removes all members except one, which becomes a voter. */
     public void keepOnly(long id) {
-        for (Member member : view) {
+        for (Member member : memberList) {
             if (member.getID() != id) {
-                forget(member);
+                markRemoved(member);
             } else if (member.getIsLearner()) {
                 put(member.toBuilder().setIsLearner(false).build());
             }
@@ -144,7 +146,9 @@ public final class MemberRegistry {
         if (member == null) {
             return ApiError.MEMBER_NOT_FOUND;
         }
-        if (isTaken(peerUrls, view.stream().filter(other -> other.getID() != id).toList())) {
+        if (isAnyUrlInUse(
+                peerUrls,
+                memberList.stream().filter(other -> other.getID() != id).toList())) {
             return ApiError.PEER_URL_EXISTS;
         }
         put(member.toBuilder().clearPeerURLs().addAllPeerURLs(peerUrls).build());
@@ -166,7 +170,7 @@ public final class MemberRegistry {
 
     /** Returns all members in ascending order of their unsigned IDs. */
     public List<Member> all() {
-        return view;
+        return memberList;
     }
 
     /** Returns the removed members by ID, as they were at the time of removal. */
@@ -177,26 +181,28 @@ public final class MemberRegistry {
     private void put(Member member) {
         members.put(member.getID(), member);
         store.putRow(RowTypes.MEMBER, bytes(member.getID()), member.toByteArray());
-        view = List.copyOf(members.values());
+        memberList = List.copyOf(members.values());
     }
 
-    private void forget(Member gone) {
-        long id = gone.getID();
+    private void markRemoved(Member member) {
+        long id = member.getID();
         Member _ = members.remove(id);
         store.removeRow(RowTypes.MEMBER, bytes(id));
-        store.putRow(RowTypes.REMOVED_MEMBER, bytes(id), gone.toByteArray());
+        store.putRow(RowTypes.REMOVED_MEMBER, bytes(id), member.toByteArray());
         Map<Long, Member> all = new HashMap<>(removed);
-        all.put(id, gone);
+        all.put(id, member);
         removed = Map.copyOf(all);
-        view = List.copyOf(members.values());
+        memberList = List.copyOf(members.values());
     }
 
     private static boolean isStartedVoter(Member member) {
         return !member.getIsLearner() && !member.getName().isEmpty();
     }
 
-    private static boolean isTaken(List<String> peerUrls, Collection<Member> by) {
-        return by.stream().flatMap(member -> member.getPeerURLsList().stream()).anyMatch(peerUrls::contains);
+    private static boolean isAnyUrlInUse(List<String> peerUrls, Collection<Member> others) {
+        return others.stream()
+                .flatMap(member -> member.getPeerURLsList().stream())
+                .anyMatch(peerUrls::contains);
     }
 
     private static byte[] bytes(long id) {

@@ -13,14 +13,14 @@ import java.util.List;
  * lease's deadline; when its slot comes up, the lease is moved to a later one. A lease that outlasts the wheel is
  * checked once per rotation.
  *
- * <p>Thread-safe. The lock is held for at most {@value #MOST_LOOKS} leases at a time.
+ * <p>Thread-safe. The lock is held for at most {@value #MAX_CHECKS_PER_CALL} leases at a time.
  */
 final class ExpiryWheel {
     static final int SLOTS = 1024;
     static final long SLOT_MILLIS = 250;
 
     /** The leases checked per lock acquisition, which takes a few hundred microseconds. */
-    static final int MOST_LOOKS = 10_000;
+    static final int MAX_CHECKS_PER_CALL = 10_000;
 
     /** The sentinel of each slot's circular list. */
     private final Lease[] slots = new Lease[SLOTS];
@@ -30,10 +30,10 @@ final class ExpiryWheel {
 
     ExpiryWheel() {
         for (int i = 0; i < SLOTS; i++) {
-            Lease end = new Lease(0, 0, 0);
-            end.previous = end;
-            end.next = end;
-            slots[i] = end;
+            Lease sentinel = new Lease(0, 0, 0);
+            sentinel.previous = sentinel;
+            sentinel.next = sentinel;
+            slots[i] = sentinel;
         }
     }
 
@@ -50,14 +50,14 @@ final class ExpiryWheel {
 
     private void add(Lease lease, long earliest) {
         long slot = Math.clamp(lease.deadline() / SLOT_MILLIS + 1, earliest, next + SLOTS - 1);
-        Lease end = slots[(int) (slot % SLOTS)];
-        Lease last = end.previous;
+        Lease sentinel = slots[(int) (slot % SLOTS)];
+        Lease last = sentinel.previous;
         lease.previous = last;
-        lease.next = end;
+        lease.next = sentinel;
         if (last != null) {
             last.next = lease;
         }
-        end.previous = lease;
+        sentinel.previous = lease;
     }
 
     /** Removes a lease if it is in the wheel. */
@@ -76,8 +76,8 @@ final class ExpiryWheel {
     synchronized boolean hasLeasesBetween(long fromMillis, long toMillis) {
         long last = toMillis / SLOT_MILLIS;
         for (long slot = Math.max(fromMillis / SLOT_MILLIS, last - SLOTS) + 1; slot <= last; slot++) {
-            Lease end = slots[(int) (slot % SLOTS)];
-            if (end.next != end) {
+            Lease sentinel = slots[(int) (slot % SLOTS)];
+            if (sentinel.next != sentinel) {
                 return true;
             }
         }
@@ -85,25 +85,25 @@ final class ExpiryWheel {
     }
 
     /**
-     * Moves expired leases from the wheel to the list, until that has {@code most} elements.
+     * Moves expired leases from the wheel to the list, until that has {@code maxExpired} elements.
      *
      * @return true if the call stopped only to release the lock and should be repeated
      */
-    synchronized boolean takeExpired(long nowMillis, int most, List<Lease> expired) {
-        int looks = MOST_LOOKS;
+    synchronized boolean takeExpired(long nowMillis, int maxExpired, List<Lease> expired) {
+        int checksLeft = MAX_CHECKS_PER_CALL;
         long last = Math.floorDiv(nowMillis, SLOT_MILLIS);
         next = Math.max(next, last - SLOTS + 1); // one rotation visits every lease, however far the clock has jumped
         while (next <= last) {
-            Lease end = slots[(int) (next % SLOTS)];
-            for (Lease lease = end.next; lease != null && lease != end; lease = end.next) {
-                if (expired.size() >= most) {
+            Lease sentinel = slots[(int) (next % SLOTS)];
+            for (Lease lease = sentinel.next; lease != null && lease != sentinel; lease = sentinel.next) {
+                if (expired.size() >= maxExpired) {
                     return false;
                 }
-                if (looks-- == 0) {
+                if (checksLeft-- == 0) {
                     return true;
                 }
                 remove(lease);
-                if (lease.isOverAt(nowMillis)) {
+                if (lease.isExpiredAt(nowMillis)) {
                     expired.add(lease);
                 } else {
                     add(lease, next + 1); // never into the slot that is being drained

@@ -62,7 +62,7 @@ public final class Lease {
     }
 
     /** Returns the boxed ID, which is shared with the map key to save memory. */
-    Long key() {
+    Long boxedId() {
         return id;
     }
 
@@ -97,7 +97,7 @@ public final class Lease {
     /**
      * Returns whether the time is after the deadline. The comparison is strict because clock readings are rounded down.
      */
-    boolean isOverAt(long millis) {
+    boolean isExpiredAt(long millis) {
         return deadline < millis;
     }
 
@@ -110,12 +110,12 @@ public final class Lease {
     public NavigableSet<byte[]> keys() {
         return switch (keys) {
             case null -> Collections.emptyNavigableSet();
-            case byte[] only -> {
-                NavigableSet<byte[]> one = new TreeSet<>(Arrays::compareUnsigned);
-                one.add(only);
-                yield one;
+            case byte[] single -> {
+                NavigableSet<byte[]> singleton = new TreeSet<>(Arrays::compareUnsigned);
+                singleton.add(single);
+                yield singleton;
             }
-            case Object several -> (ConcurrentSkipListSet<byte[]>) several;
+            case Object set -> (ConcurrentSkipListSet<byte[]>) set;
         };
     }
 
@@ -123,15 +123,15 @@ public final class Lease {
     void attach(byte[] key) {
         switch (keys) {
             case null -> keys = key;
-            case byte[] only -> {
-                if (!Arrays.equals(only, key)) {
+            case byte[] single -> {
+                if (!Arrays.equals(single, key)) {
                     ConcurrentSkipListSet<byte[]> both = new ConcurrentSkipListSet<>(Arrays::compareUnsigned);
-                    both.add(only);
+                    both.add(single);
                     both.add(key);
                     keys = both;
                 }
             }
-            case Object several -> ((ConcurrentSkipListSet<byte[]>) several).add(key);
+            case Object set -> ((ConcurrentSkipListSet<byte[]>) set).add(key);
         }
     }
 
@@ -139,12 +139,12 @@ public final class Lease {
     void detach(byte[] key) {
         switch (keys) {
             case null -> {}
-            case byte[] only -> {
-                if (Arrays.equals(only, key)) {
+            case byte[] single -> {
+                if (Arrays.equals(single, key)) {
                     keys = null;
                 }
             }
-            case Object several -> ((ConcurrentSkipListSet<byte[]>) several).remove(key);
+            case Object set -> ((ConcurrentSkipListSet<byte[]>) set).remove(key);
         }
     }
 }

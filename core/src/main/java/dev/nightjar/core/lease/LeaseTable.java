@@ -107,13 +107,13 @@ public final class LeaseTable implements RowTable {
         } catch (IOException e) {
             throw new IllegalStateException("malformed lease row", e);
         }
-        Lease known = find(decodeId(id));
-        byte[] before = body(known);
-        if (known != null && known.ttlSeconds() == ttlSeconds) {
-            known.record(recordedMillis);
+        Lease existing = find(decodeId(id));
+        byte[] before = body(existing);
+        if (existing != null && existing.ttlSeconds() == ttlSeconds) {
+            existing.record(recordedMillis);
         } else {
             Lease lease = new Lease(decodeId(id), ttlSeconds, recordedMillis);
-            leases.put(lease.key(), lease);
+            leases.put(lease.boxedId(), lease);
         }
         return before;
     }

@@ -72,7 +72,7 @@ public final class Lessor {
     private long storedMillis;
 
     /** Null unless this member is the leader. */
-    private volatile @Nullable LeaderClock clock;
+    private volatile @Nullable LeaderClock leaderClock;
 
     /** The clock of the last term in which this member was the leader. Confined to the apply thread. */
     private @Nullable LeaderClock lastClock;
@@ -148,7 +148,7 @@ public final class Lessor {
 
     /** Returns the lease clock on the leader, and the highest applied timestamp on other members. */
     public long millis() {
-        LeaderClock current = clock;
+        LeaderClock current = leaderClock;
         return current == null ? loggedMillis : current.millis();
     }
 
@@ -157,7 +157,7 @@ public final class Lessor {
      * only, because leases then expire before their TTL has elapsed.
      */
     public void advanceClockTo(long millis) {
-        LeaderClock current = clock;
+        LeaderClock current = leaderClock;
         if (current != null) {
             current.startMillis().addAndGet(Math.max(0, millis - current.millis()));
         }
@@ -165,7 +165,7 @@ public final class Lessor {
 
     /** Returns the term in which this member runs the lease clock, or 0 if it is not the leader. */
     public long leaderTerm() {
-        LeaderClock current = clock;
+        LeaderClock current = leaderClock;
         return current == null ? 0 : current.term();
     }
 
@@ -173,7 +173,7 @@ public final class Lessor {
      * Returns the timestamp for an entry of the given term, or {@link #NO_TIME} unless this member leads in that term.
      */
     public long timestamp(long term) {
-        LeaderClock current = clock;
+        LeaderClock current = leaderClock;
         return current == null || current.term() != term ? NO_TIME : current.millis();
     }
 
@@ -191,7 +191,7 @@ public final class Lessor {
      * @return whether the log already covers this renewal, so that it needs no entry if a read barrier preceded it
      */
     public boolean extend(Lease lease) {
-        LeaderClock current = clock;
+        LeaderClock current = leaderClock;
         if (current == null) {
             return false;
         }
@@ -210,14 +210,14 @@ public final class Lessor {
     public List<Expiry> takeExpired(int max) {
         long now = loggedMillis;
         List<Lease> due = new ArrayList<>();
-        boolean more = clock != null;
+        boolean more = leaderClock != null;
         while (more) {
             more = wheel.takeExpired(now, max, due);
         }
         List<Expiry> expired = new ArrayList<>();
         for (Lease lease : due) {
             long recordedMillis = lease.recordedMillis(); // before the deadline is read, see Lease.record
-            if (lease.isOverAt(now) && leases.find(lease.id()) == lease) {
+            if (lease.isExpiredAt(now) && leases.find(lease.id()) == lease) {
                 expired.add(new Expiry(lease, recordedMillis));
             } else {
                 expireAgain(lease);
@@ -235,7 +235,7 @@ public final class Lessor {
 
     /** Returns whether the log needs a timestamp, because the last one is old or a deadline may have passed since. */
     public boolean isClockDue() {
-        if (clock == null || leases.all().isEmpty()) {
+        if (leaderClock == null || leases.all().isEmpty()) {
             return false;
         }
         long logged = loggedMillis;
@@ -262,13 +262,13 @@ public final class Lessor {
         if (lastClock == null || lastClock.term() != term) {
             lastClock = new LeaderClock(term, nanoTime, nanoTime.getAsLong(), new AtomicLong(loggedMillis));
         }
-        clock = lastClock;
+        leaderClock = lastClock;
     }
 
     /** Stops the lease clock when this member is no longer the leader. */
     public void follow() {
-        if (clock != null) {
-            clock = null;
+        if (leaderClock != null) {
+            leaderClock = null;
             leases.all().forEach(lease -> lease.restart(UNRECORDED_MILLIS));
         }
     }
@@ -277,9 +277,9 @@ public final class Lessor {
      * Creates a lease with the timestamp of its command. On the leader the TTL starts now, even if the command is old.
      */
     public void grant(long id, long ttlSeconds, long millis) {
-        store(id, ttlSeconds, inLog(millis));
+        store(id, ttlSeconds, resolveTimestamp(millis));
         Lease lease = Objects.requireNonNull(leases.find(id));
-        if (clock != null) {
+        if (leaderClock != null) {
             var _ = extend(lease);
             wheel.add(lease);
         }
@@ -290,13 +290,13 @@ public final class Lessor {
      * old.
      */
     public void recorded(Lease lease, long millis) {
-        if (inLog(millis) > lease.recordedMillis()) {
-            store(lease.id(), lease.ttlSeconds(), inLog(millis));
+        if (resolveTimestamp(millis) > lease.recordedMillis()) {
+            store(lease.id(), lease.ttlSeconds(), resolveTimestamp(millis));
         }
         var _ = extend(lease);
     }
 
-    private long inLog(long millis) {
+    private long resolveTimestamp(long millis) {
         return millis == NO_TIME ? loggedMillis : millis;
     }
 

@@ -27,11 +27,11 @@ class ExpiryWheelTest {
         return expired(nowMillis, Integer.MAX_VALUE);
     }
 
-    private List<Long> expired(long nowMillis, int most) {
+    private List<Long> expired(long nowMillis, int maxExpired) {
         List<Lease> expired = new ArrayList<>();
         boolean more = true;
         while (more) {
-            more = wheel.takeExpired(nowMillis, most, expired);
+            more = wheel.takeExpired(nowMillis, maxExpired, expired);
         }
         return expired.stream().map(Lease::id).toList();
     }
@@ -87,10 +87,10 @@ class ExpiryWheelTest {
     @Test
     void removed_lease_does_not_expire() {
         var _ = lease(1, 2);
-        Lease gone = lease(2, 2);
+        Lease removed = lease(2, 2);
         var _ = lease(3, 2);
-        wheel.remove(gone);
-        wheel.remove(gone);
+        wheel.remove(removed);
+        wheel.remove(removed);
         assertThat(expired(MINUTE)).containsExactly(1L, 3L);
     }
 
@@ -118,13 +118,13 @@ class ExpiryWheelTest {
 
     @Test
     void work_per_call_is_bounded() {
-        for (int i = 0; i < ExpiryWheel.MOST_LOOKS + 1; i++) {
+        for (int i = 0; i < ExpiryWheel.MAX_CHECKS_PER_CALL + 1; i++) {
             var _ = lease(i + 1, 2);
         }
         List<Lease> expired = new ArrayList<>();
         assertThat(wheel.takeExpired(MINUTE, Integer.MAX_VALUE, expired)).isTrue();
-        assertThat(expired).hasSize(ExpiryWheel.MOST_LOOKS);
+        assertThat(expired).hasSize(ExpiryWheel.MAX_CHECKS_PER_CALL);
         assertThat(wheel.takeExpired(MINUTE, Integer.MAX_VALUE, expired)).isFalse();
-        assertThat(expired).hasSize(ExpiryWheel.MOST_LOOKS + 1);
+        assertThat(expired).hasSize(ExpiryWheel.MAX_CHECKS_PER_CALL + 1);
     }
 }

@@ -51,9 +51,9 @@ class LeaseTableTest {
             var _ = table.put(encodeId(id), encodeBody(10, 0));
         }
         List<byte[]> seen = new ArrayList<>();
-        Iterator<Row> walk = table.rows();
-        for (int i = 1; walk.hasNext(); i += 2) {
-            Row row = walk.next();
+        Iterator<Row> iterator = table.rows();
+        for (int i = 1; iterator.hasNext(); i += 2) {
+            Row row = iterator.next();
             assertThat(row.type()).isEqualTo(table.type());
             seen.add(row.id());
             var _ = table.remove(encodeId(i));

@@ -48,8 +48,8 @@ public final class CorruptionChecks {
      * Returns this member's hash up to a revision (0 for the latest), reusing the hash of a compaction if there is one.
      */
     public CompletableFuture<KvHash> hash(long revision) {
-        KvHash kept = node.store().compaction().hash(revision);
-        return kept == null ? hashes.own(revision) : CompletableFuture.completedFuture(kept);
+        KvHash stored = node.store().compaction().hash(revision);
+        return stored == null ? hashes.localHash(revision) : CompletableFuture.completedFuture(stored);
     }
 
     /**
@@ -59,13 +59,13 @@ public final class CorruptionChecks {
     public boolean passesAtStart() {
         String self = node.identity().memberId().toString();
         LOG.atInfo().addKeyValue("local-member-id", self).log("starting initial corruption check");
-        KvHash own = hashes.own(0).join();
-        Comparison found = hashes.compare(own, Topic.HASH).join();
-        List<MemberId> wrong = found.wrong();
-        if (!wrong.isEmpty()) {
-            warn("found different hash values from remote peer", own, found);
+        KvHash local = hashes.localHash(0).join();
+        Comparison comparison = hashes.compare(local, Topic.HASH).join();
+        List<MemberId> corrupt = comparison.corruptMembers();
+        if (!corrupt.isEmpty()) {
+            logMismatch("found different hash values from remote peer", local, comparison);
         }
-        if (wrong.contains(node.identity().memberId()) || wrong.contains(Comparison.NOBODY_KNOWS)) {
+        if (corrupt.contains(node.identity().memberId()) || corrupt.contains(Comparison.UNKNOWN_MEMBER)) {
             return false;
         }
         LOG.atInfo().addKeyValue("local-member-id", self).log("initial corruption checking passed; no corruption");
@@ -73,28 +73,26 @@ public final class CorruptionChecks {
     }
 
     /** Schedules a comparison of full hashes, which runs while this member is the leader. */
-    public void compareAlways(Duration pause) {
+    public void compareAlways(Duration interval) {
         LOG.atInfo()
                 .addKeyValue("local-member-id", node.identity().memberId().toString())
-                .addKeyValue("interval", pause)
+                .addKeyValue("interval", interval)
                 .log("enabled corruption checking");
-        repeat(
-                pause,
-                () -> hashes.own(0)
-                        .thenCompose(own -> hashes.compare(own, Topic.HASH).thenAccept(found -> {
-                            judge(own, found);
-                            LOG.atInfo()
-                                    .addKeyValue(
-                                            "number-of-peers-checked",
-                                            found.digests().size() - 1)
-                                    .log("finished peer corruption check");
-                        })));
+        repeat(interval, () -> hashes.localHash(0).thenCompose(this::compareFull));
+    }
+
+    private CompletableFuture<Void> compareFull(KvHash local) {
+        return hashes.compare(local, Topic.HASH).thenAccept(comparison -> {
+            raiseAlarms(local, comparison);
+            int peers = comparison.digests().size() - 1;
+            LOG.atInfo().addKeyValue("number-of-peers-checked", peers).log("finished peer corruption check");
+        });
     }
 
     /** Schedules a comparison of compaction hashes, which runs while this member is the leader. */
-    public void compareCompactions(Duration pause) {
+    public void compareCompactions(Duration interval) {
         repeat(
-                pause,
+                interval,
                 () -> compareNext(node.store().compaction().hashes().iterator(), 0)
                         .thenAccept(checked -> LOG.atInfo()
                                 .addKeyValue("number-of-hashes-checked", checked)
@@ -106,16 +104,17 @@ public final class CorruptionChecks {
         if (!compactions.hasNext()) {
             return CompletableFuture.completedFuture(checked);
         }
-        KvHash own = compactions.next();
-        return hashes.compare(own, Topic.COMPACTION_HASH).thenCompose(found -> {
-            boolean settled = judge(own, found) || found.digests().size() == found.members();
-            return settled ? CompletableFuture.completedFuture(checked + 1) : compareNext(compactions, checked + 1);
+        KvHash local = compactions.next();
+        return hashes.compare(local, Topic.COMPACTION_HASH).thenCompose(comparison -> {
+            boolean conclusive =
+                    raiseAlarms(local, comparison) || comparison.digests().size() == comparison.clusterSize();
+            return conclusive ? CompletableFuture.completedFuture(checked + 1) : compareNext(compactions, checked + 1);
         });
     }
 
     /** Runs a check periodically, without overlap, while this member leads a cluster of more than one. */
-    private void repeat(Duration pause, Supplier<CompletableFuture<Void>> check) {
-        node.every(pause, new Runnable() {
+    private void repeat(Duration interval, Supplier<CompletableFuture<Void>> check) {
+        node.every(interval, new Runnable() {
             private CompletableFuture<Void> running = CompletableFuture.completedFuture(null);
 
             @Override
@@ -136,21 +135,21 @@ public final class CorruptionChecks {
     }
 
     /** Raises an alarm for each corrupt member; returns whether there is any. */
-    private boolean judge(KvHash own, Comparison found) {
-        List<MemberId> wrong = found.wrong();
-        if (wrong.isEmpty()) {
+    private boolean raiseAlarms(KvHash local, Comparison comparison) {
+        List<MemberId> corrupt = comparison.corruptMembers();
+        if (corrupt.isEmpty()) {
             return false;
         }
-        warn("found mismatched hashes between members", own, found);
-        wrong.forEach(this::raiseAlarm);
+        logMismatch("found mismatched hashes between members", local, comparison);
+        corrupt.forEach(this::raiseAlarm);
         return true;
     }
 
-    private static void warn(String message, KvHash own, Comparison found) {
+    private static void logMismatch(String message, KvHash local, Comparison comparison) {
         LOG.atError()
-                .addKeyValue("revision", own.revision())
-                .addKeyValue("compact-revision", own.compactedRevision())
-                .addKeyValue("hashes", found.digests().toString())
+                .addKeyValue("revision", local.revision())
+                .addKeyValue("compact-revision", local.compactedRevision())
+                .addKeyValue("hashes", comparison.digests().toString())
                 .log(message);
     }
 
@@ -159,9 +158,9 @@ public final class CorruptionChecks {
                 .setMemberID(member.value())
                 .setAlarm(AlarmType.CORRUPT)
                 .build();
-        boolean gone = !member.equals(Comparison.NOBODY_KNOWS)
-                && node.members().all().stream().noneMatch(one -> one.getID() == member.value());
-        if (gone || node.alarms().all().contains(alarm)) {
+        boolean removed =
+                !member.equals(Comparison.UNKNOWN_MEMBER) && node.members().find(member.value()) == null;
+        if (removed || node.alarms().all().contains(alarm)) {
             return;
         }
         AlarmRequest request = AlarmRequest.newBuilder()

@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>
  *   request  = compacted revision (8 bytes) | revision (8) | a log index at which that revision exists (8)
- *   response = hash (8), {@link #LACKING}, or empty if no comparable hash is available
+ *   response = hash (8), {@link #MISSING_REVISION}, or empty if no comparable hash is available
  * </pre>
  *
  * <p>A hash covers the changes up to a revision that survived the last compaction, so hashes are comparable only if the
@@ -38,31 +38,32 @@ final class HashExchange {
     private static final Logger LOG = LoggerFactory.getLogger(HashExchange.class);
 
     /** The response of a member that has applied the log index but lacks the revision. No hash has this value. */
-    static final long LACKING = -1;
+    static final long MISSING_REVISION = -1;
 
     /** Several times the time needed to hash the largest store that etcd recommends. */
-    private static final Duration LIMIT = Duration.ofMinutes(2);
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     private final Node node;
 
     HashExchange(Node node) {
         this.node = node;
-        node.queries().serve(Topic.HASH, this::compute);
-        node.queries().serve(Topic.COMPACTION_HASH, this::lookUp);
+        node.queries().serve(Topic.HASH, this::serveHash);
+        node.queries().serve(Topic.COMPACTION_HASH, this::serveCompactionHash);
     }
 
     /** Computes this member's hash up to a revision (0 for the latest) on the hash thread. */
-    CompletableFuture<KvHash> own(long revision) {
-        long begunNanos = System.nanoTime();
+    CompletableFuture<KvHash> localHash(long revision) {
+        long submittedNanos = System.nanoTime();
         try {
             return CompletableFuture.supplyAsync(
                     () -> {
-                        long computedFromNanos = System.nanoTime();
+                        long startNanos = System.nanoTime();
                         KvHash hash = node.store()
                                 .computeHash(
                                         revision,
-                                        () -> node.isClosing() || System.nanoTime() - begunNanos > LIMIT.toNanos());
-                        node.observer().hashedRevision(System.nanoTime() - computedFromNanos);
+                                        () -> node.isClosing()
+                                                || System.nanoTime() - submittedNanos > TIMEOUT.toNanos());
+                        node.observer().hashedRevision(System.nanoTime() - startNanos);
                         return hash;
                     },
                     node.hashes());
@@ -76,83 +77,83 @@ final class HashExchange {
      *
      * @param topic {@link Topic#HASH} for computed hashes, {@link Topic#COMPACTION_HASH} for those of a compaction
      */
-    CompletableFuture<Comparison> compare(KvHash own, Topic topic) {
+    CompletableFuture<Comparison> compare(KvHash localHash, Topic topic) {
         // The index is read after the hash was computed, so a member that has applied it must have the revision.
-        ByteBuffer question = ByteBuffer.allocate(3 * Long.BYTES)
-                .putLong(own.compactedRevision())
-                .putLong(own.revision())
+        ByteBuffer request = ByteBuffer.allocate(3 * Long.BYTES)
+                .putLong(localHash.compactedRevision())
+                .putLong(localHash.revision())
                 .putLong(node.store().appliedIndex())
                 .flip();
-        Map<MemberId, CompletableFuture<ByteBuffer>> answers = new HashMap<>();
-        for (Member each : node.members().all()) {
-            MemberId member = new MemberId(each.getID());
-            if (!member.equals(node.identity().memberId())) {
-                answers.put(
-                        member,
-                        node.queries()
-                                .ask(member, topic, question.duplicate(), LIMIT)
-                                .exceptionally(failure -> {
-                                    LOG.atWarn()
-                                            .addKeyValue("remote-peer-id", member.toString())
-                                            .addKeyValue("error", failure.getMessage())
-                                            .log("failed hash kv request");
-                                    return nothing();
-                                }));
+        Map<MemberId, CompletableFuture<ByteBuffer>> responses = new HashMap<>();
+        for (Member member : node.members().all()) {
+            MemberId peer = new MemberId(member.getID());
+            if (!peer.equals(node.identity().memberId())) {
+                responses.put(peer, query(peer, topic, request.duplicate()));
             }
         }
-        return CompletableFuture.allOf(answers.values().toArray(CompletableFuture[]::new))
+        return CompletableFuture.allOf(responses.values().toArray(CompletableFuture[]::new))
                 .thenApply(_ -> {
                     Map<MemberId, Long> digests = new HashMap<>();
-                    digests.put(node.identity().memberId(), digest(own));
-                    answers.forEach((member, answer) -> {
-                        ByteBuffer digest = answer.join();
+                    digests.put(node.identity().memberId(), digest(localHash));
+                    responses.forEach((member, response) -> {
+                        ByteBuffer digest = response.join();
                         if (digest.remaining() == Long.BYTES) {
                             digests.put(member, digest.getLong());
                         }
                     });
-                    return new Comparison(digests, answers.size() + 1);
+                    return new Comparison(digests, responses.size() + 1);
                 });
+    }
+
+    private CompletableFuture<ByteBuffer> query(MemberId peer, Topic topic, ByteBuffer request) {
+        return node.queries().ask(peer, topic, request, TIMEOUT).exceptionally(failure -> {
+            LOG.atWarn()
+                    .addKeyValue("remote-peer-id", peer.toString())
+                    .addKeyValue("error", failure.getMessage())
+                    .log("failed hash kv request");
+            return emptyResponse();
+        });
     }
 
     private static long digest(KvHash hash) {
         return Integer.toUnsignedLong(hash.hash());
     }
 
-    private static ByteBuffer answer(long digest) {
+    private static ByteBuffer response(long digest) {
         return ByteBuffer.allocate(Long.BYTES).putLong(0, digest);
     }
 
-    private static ByteBuffer nothing() {
+    private static ByteBuffer emptyResponse() {
         return ByteBuffer.allocate(0);
     }
 
-    private CompletableFuture<ByteBuffer> lookUp(MemberId from, ByteBuffer question) {
-        long compacted = question.getLong();
-        KvHash kept = node.store().compaction().hash(question.getLong());
+    private CompletableFuture<ByteBuffer> serveCompactionHash(MemberId from, ByteBuffer request) {
+        long compacted = request.getLong();
+        KvHash stored = node.store().compaction().hash(request.getLong());
         return CompletableFuture.completedFuture(
-                kept != null && kept.compactedRevision() == compacted ? answer(digest(kept)) : nothing());
+                stored != null && stored.compactedRevision() == compacted ? response(digest(stored)) : emptyResponse());
     }
 
-    private CompletableFuture<ByteBuffer> compute(MemberId from, ByteBuffer question) {
-        long compacted = question.getLong();
-        long revision = question.getLong();
+    private CompletableFuture<ByteBuffer> serveHash(MemberId from, ByteBuffer request) {
+        long compacted = request.getLong();
+        long revision = request.getLong();
         // Read before hashing, so that a revision that is applied meanwhile is not reported as missing.
-        boolean hasRevision = node.store().appliedIndex() >= question.getLong();
+        boolean hasRevision = node.store().appliedIndex() >= request.getLong();
         if (node.store().compactedRevision() != compacted) {
-            return CompletableFuture.completedFuture(nothing());
+            return CompletableFuture.completedFuture(emptyResponse());
         }
-        return own(revision).handle((hash, failure) -> {
-            Throwable reason = failure instanceof CompletionException ? failure.getCause() : failure;
-            if (reason instanceof FutureRevisionException) {
-                return hasRevision ? answer(LACKING) : nothing();
+        return localHash(revision).handle((hash, failure) -> {
+            Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+            if (cause instanceof FutureRevisionException) {
+                return hasRevision ? response(MISSING_REVISION) : emptyResponse();
             }
-            if (reason instanceof RevisionCompactedException) {
-                return nothing();
+            if (cause instanceof RevisionCompactedException) {
+                return emptyResponse();
             }
-            if (reason != null) {
-                throw new CompletionException(reason);
+            if (cause != null) {
+                throw new CompletionException(cause);
             }
-            return hash.compactedRevision() == compacted ? answer(digest(hash)) : nothing();
+            return hash.compactedRevision() == compacted ? response(digest(hash)) : emptyResponse();
         });
     }
 
@@ -160,31 +161,31 @@ final class HashExchange {
      * The members' hashes of the same history.
      *
      * @param digests the hashes of the members that returned one
-     * @param members the size of the cluster
+     * @param clusterSize the size of the cluster
      */
-    record Comparison(Map<MemberId, Long> digests, int members) {
+    record Comparison(Map<MemberId, Long> digests, int clusterSize) {
         /** The member ID in an alarm when the corrupt member cannot be identified. */
-        static final MemberId NOBODY_KNOWS = new MemberId(0);
+        static final MemberId UNKNOWN_MEMBER = new MemberId(0);
 
         /**
          * Returns the members that differ from a majority of the cluster, in ascending order. If hashes differ and
-         * there is no majority, returns only {@link #NOBODY_KNOWS}.
+         * there is no majority, returns only {@link #UNKNOWN_MEMBER}.
          */
-        List<MemberId> wrong() {
+        List<MemberId> corruptMembers() {
             Map<Long, Integer> counts = new HashMap<>();
             digests.values().forEach(digest -> counts.merge(digest, 1, Integer::sum));
             if (counts.size() <= 1) {
                 return List.of();
             }
-            for (Map.Entry<Long, Integer> each : counts.entrySet()) {
-                if (each.getValue() > members / 2) {
+            for (Map.Entry<Long, Integer> entry : counts.entrySet()) {
+                if (entry.getValue() > clusterSize / 2) {
                     return digests.keySet().stream()
-                            .filter(member -> !each.getKey().equals(digests.get(member)))
+                            .filter(member -> !entry.getKey().equals(digests.get(member)))
                             .sorted()
                             .toList();
                 }
             }
-            return List.of(NOBODY_KNOWS);
+            return List.of(UNKNOWN_MEMBER);
         }
     }
 }

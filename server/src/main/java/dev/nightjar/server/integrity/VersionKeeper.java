@@ -28,15 +28,15 @@ import org.slf4j.LoggerFactory;
 public final class VersionKeeper {
     private static final Logger LOG = LoggerFactory.getLogger(VersionKeeper.class);
 
-    private static final Duration SHORTEST_PAUSE = Duration.ofMillis(100);
+    private static final Duration MIN_INTERVAL = Duration.ofMillis(100);
 
-    private static final Duration ANSWER_LIMIT = Duration.ofSeconds(5);
+    private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(5);
 
     private final Node node;
     private final String version;
-    private final MinorVersion own;
-    private MinorVersion known;
-    private CompletableFuture<Void> asked = CompletableFuture.completedFuture(null);
+    private final MinorVersion localVersion;
+    private MinorVersion loggedVersion;
+    private CompletableFuture<Void> pendingQueries = CompletableFuture.completedFuture(null);
 
     /**
      * Creates the monitor and starts to serve version queries.
@@ -46,11 +46,13 @@ public final class VersionKeeper {
     public VersionKeeper(Node node, String version) {
         this.node = node;
         this.version = version;
-        this.own = parse(version);
-        this.known = node.registries().version().minor();
-        ByteBuffer answer = ByteBuffer.wrap(version.getBytes(StandardCharsets.US_ASCII));
+        this.localVersion = parse(version);
+        this.loggedVersion = node.registries().version().minor();
+        ByteBuffer response = ByteBuffer.wrap(version.getBytes(StandardCharsets.US_ASCII));
         node.queries()
-                .serve(Topic.VERSION, (from, question) -> CompletableFuture.completedFuture(answer.asReadOnlyBuffer()));
+                .serve(
+                        Topic.VERSION,
+                        (from, request) -> CompletableFuture.completedFuture(response.asReadOnlyBuffer()));
     }
 
     private static MinorVersion parse(String version) {
@@ -62,15 +64,15 @@ public final class VersionKeeper {
     }
 
     /** Schedules the periodic check. */
-    public void begin(Duration pause) {
-        node.every(pause.compareTo(SHORTEST_PAUSE) < 0 ? SHORTEST_PAUSE : pause, () -> {
-            var _ = look();
+    public void begin(Duration interval) {
+        node.every(interval.compareTo(MIN_INTERVAL) < 0 ? MIN_INTERVAL : interval, () -> {
+            var _ = check();
         });
     }
 
     /** Returns whether this member is older than the cluster version. */
     public boolean isTooOld() {
-        return own.compareTo(node.registries().version().minor()) < 0;
+        return localVersion.compareTo(node.registries().version().minor()) < 0;
     }
 
     /** Returns etcd's error message for a member that is too old. */
@@ -80,24 +82,27 @@ public final class VersionKeeper {
     }
 
     /** Runs one check; completes when all peers have responded or failed. */
-    CompletableFuture<Void> look() {
-        tellChange();
+    CompletableFuture<Void> check() {
+        logVersionChange();
         if (isTooOld()) {
             node.stopped().complete(new IllegalStateException(complaint()));
-        } else if (node.status().leading() && asked.isDone()) {
-            asked = askAll();
+        } else if (node.status().leading() && pendingQueries.isDone()) {
+            pendingQueries = queryPeers();
         }
-        return asked;
+        return pendingQueries;
     }
 
-    private void tellChange() {
+    private void logVersionChange() {
         ClusterVersion cluster = node.registries().version();
-        MinorVersion now = cluster.minor();
-        if (now.compareTo(known) == 0) {
+        MinorVersion current = cluster.minor();
+        if (current.compareTo(loggedVersion) == 0) {
             return;
         }
-        LOG.atInfo().addKeyValue("from", known).addKeyValue("to", now).log("updated cluster version");
-        known = now;
+        LOG.atInfo()
+                .addKeyValue("from", loggedVersion)
+                .addKeyValue("to", current)
+                .log("updated cluster version");
+        loggedVersion = current;
         if (cluster.isLowered()) {
             LOG.atInfo()
                     .addKeyValue("target-version", cluster.full())
@@ -107,25 +112,25 @@ public final class VersionKeeper {
     }
 
     /** Queries all peers and proposes a new cluster version if their responses require one. */
-    private CompletableFuture<Void> askAll() {
+    private CompletableFuture<Void> queryPeers() {
         long term = node.status().term();
-        List<CompletableFuture<MinorVersion>> answers = new ArrayList<>();
+        List<CompletableFuture<MinorVersion>> responses = new ArrayList<>();
         for (Member member : node.members().all()) {
             if (member.getID() != node.identity().memberId().value()) {
-                answers.add(node.queries()
-                        .ask(new MemberId(member.getID()), Topic.VERSION, ByteBuffer.allocate(0), ANSWER_LIMIT)
-                        .thenApply(answer ->
-                                parse(StandardCharsets.US_ASCII.decode(answer).toString())));
+                responses.add(node.queries()
+                        .ask(new MemberId(member.getID()), Topic.VERSION, ByteBuffer.allocate(0), QUERY_TIMEOUT)
+                        .thenApply(response ->
+                                parse(StandardCharsets.US_ASCII.decode(response).toString())));
             }
         }
-        return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
+        return CompletableFuture.allOf(responses.toArray(CompletableFuture[]::new))
                 .thenRun(() -> decide(
-                        term, answers.stream().map(CompletableFuture::join).toList()))
-                .whenComplete((_, silence) -> {
+                        term, responses.stream().map(CompletableFuture::join).toList()))
+                .whenComplete((_, failure) -> {
                     // An unreachable member may have any version, so the decision waits for a later check.
-                    if (silence != null) {
+                    if (failure != null) {
                         LOG.atDebug()
-                                .addKeyValue("error", silence.toString())
+                                .addKeyValue("error", failure.toString())
                                 .log("failed to get the versions of all members");
                     }
                 });
@@ -134,8 +139,8 @@ public final class VersionKeeper {
     private void decide(long term, List<MinorVersion> others) {
         ClusterVersion cluster = node.registries().version();
         MinorVersion current = cluster.minor();
-        MinorVersion oldest = own;
-        MinorVersion newest = own;
+        MinorVersion oldest = localVersion;
+        MinorVersion newest = localVersion;
         for (MinorVersion other : others) {
             oldest = other.compareTo(oldest) < 0 ? other : oldest;
             newest = other.compareTo(newest) > 0 ? other : newest;

@@ -50,7 +50,7 @@ import dev.nightjar.server.node.maintenance.StoreMaintenance;
 import dev.nightjar.server.node.maintenance.StoreMaintenance.PhysicalCompaction;
 import dev.nightjar.server.node.maintenance.StoreQuota;
 import dev.nightjar.server.node.membership.MemberLifecycle;
-import dev.nightjar.server.node.membership.MembershipKeeper;
+import dev.nightjar.server.node.membership.MembershipReconciler;
 import dev.nightjar.server.node.membership.MembershipRequests;
 import dev.nightjar.server.node.proposal.LeaseExpirer;
 import dev.nightjar.server.node.proposal.PendingProposals;
@@ -109,7 +109,7 @@ public final class Node implements AutoCloseable {
             ResponseBudget.ofHeap(Runtime.getRuntime().maxMemory());
     private final Registries registries;
     private final WatchableStore watches;
-    private final WatchLoops watchShards;
+    private final WatchShards watchShards;
     private final StoreMaintenance maintenance;
     private final NodeEvents events;
     private final OperationCounts counts;
@@ -122,7 +122,7 @@ public final class Node implements AutoCloseable {
     private final LeaseExpirer leaseExpirer;
     private final RenewalRouter renewals;
     private final Defragmenter defragmenter;
-    private final MembershipKeeper reconciler;
+    private final MembershipReconciler reconciler;
     private final MembershipRequests membership;
     private final MemberLifecycle lifecycle;
     private volatile boolean closing;
@@ -223,9 +223,9 @@ public final class Node implements AutoCloseable {
                 System::nanoTime,
                 observer);
         events = new NodeEvents(
-                self, lessor, maintenance, start -> files.ledger().termStarted(start), stopped);
+                self, lessor, maintenance, start -> files.peerIdentities().onTermStarted(start), stopped);
         watches = new WatchableStore(store.changes(), settings.watchLimits(), observers.watch());
-        watchShards = new WatchLoops(watches, threads.history(), events::failed);
+        watchShards = new WatchShards(watches, threads.history(), events::failed);
         Applier applier = new Applier(store, watches, registries, responseBudget, observers.apply());
         counts = applier.counts();
         var pending = new PendingProposals(self, ThreadLocalRandom.current().nextLong(), responseBudget);
@@ -233,7 +233,7 @@ public final class Node implements AutoCloseable {
 
         // Raft. Entries are applied from here on.
         consensus = files.startLog(members, stateMachine, new EngineTransport(network));
-        identityCheck = new IdentityCheck(self, files.ledger(), members, events::leader, events::failed);
+        identityCheck = new IdentityCheck(self, files.peerIdentities(), members, events::leader, events::failed);
         queries = new PeerQueries(network);
         watchdog = new Watchdog(self, consensus, queries, files.reserve()::isFull, election);
 
@@ -248,7 +248,7 @@ public final class Node implements AutoCloseable {
 
         // Membership.
         ThreadFactory worker = threads.named("nightjar-membership");
-        reconciler = new MembershipKeeper(self, consensus, members, network, proposer, worker, election);
+        reconciler = new MembershipReconciler(self, consensus, members, network, proposer, worker, election);
         membership = new MembershipRequests(self, consensus, members, network, queries, reconciler, tasks, timeouts);
         lifecycle = new MemberLifecycle(identity(), consensus, members, network, proposer, ticker, stopped::complete);
     }
@@ -315,7 +315,7 @@ public final class Node implements AutoCloseable {
                 .build();
         CompletableFuture<Void> published = new CompletableFuture<>();
         var _ = events.firstLeader()
-                .thenCompose(_ -> identityCheck.join())
+                .thenCompose(_ -> identityCheck.markJoined())
                 .thenRunAsync(() -> lifecycle.publish(attributes, published), threads.ticker());
         return published;
     }
@@ -425,7 +425,7 @@ public final class Node implements AutoCloseable {
 
     /** Returns the watch shard that is confined to the given event loop. */
     public WatchShard shardOf(EventLoop eventLoop) {
-        return watchShards.of(eventLoop);
+        return watchShards.get(eventLoop);
     }
 
     // ---- Cluster

@@ -9,7 +9,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.datadir.Corruption;
 import dev.nightjar.server.node.datadir.MemberLostException;
-import dev.nightjar.server.node.datadir.PeerHello.TermStart;
+import dev.nightjar.server.node.datadir.PeerIdentities.TermStart;
 import dev.nightjar.server.node.maintenance.SnapshotTrigger;
 import dev.nightjar.server.node.maintenance.StoreMaintenance;
 import java.util.concurrent.CompletableFuture;
@@ -55,12 +55,12 @@ final class NodeEvents implements NodeStateMachine.Listener {
     }
 
     @Override
-    public void termStarted(TermStart start) {
+    public void onTermStarted(TermStart start) {
         termListener.accept(start);
     }
 
     @Override
-    public void applied(long index, long bytes) {
+    public void onApplied(long index, long bytes) {
         maintenance.onApplied();
         SnapshotTrigger trigger = snapshotTrigger;
         if (trigger != null) {
@@ -97,7 +97,7 @@ final class NodeEvents implements NodeStateMachine.Listener {
     @Override
     public void failed(Throwable failure) {
         if (!stopped.isDone()) {
-            Throwable cause = MemberLostException.explain(failure);
+            Throwable cause = MemberLostException.wrapIfDataLoss(failure);
             // Log first, because the process may exit as soon as the future completes.
             LOG.atError()
                     .setCause(cause)

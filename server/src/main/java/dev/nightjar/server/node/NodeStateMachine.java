@@ -14,7 +14,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.FrameInfo;
 import dev.nightjar.core.storage.RecordStore.PendingCheckpoint;
 import dev.nightjar.core.storage.log.Checkpoint;
-import dev.nightjar.server.node.datadir.PeerHello;
+import dev.nightjar.server.node.datadir.PeerIdentities;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import dev.nightjar.server.node.proposal.PendingProposals;
 import java.io.IOException;
@@ -46,10 +46,10 @@ final class NodeStateMachine implements StateMachine {
         /**
          * Entries up to {@code index} are committed to the store; {@code bytes} is their size since the previous call.
          */
-        void applied(long index, long bytes);
+        void onApplied(long index, long bytes);
 
         /** The first command of a term is about to be applied. */
-        default void termStarted(PeerHello.TermStart start) {}
+        default void onTermStarted(PeerIdentities.TermStart start) {}
 
         void leaderChanged(ConsensusStatus status);
 
@@ -111,8 +111,8 @@ final class NodeStateMachine implements StateMachine {
             if (entries.term() != term) {
                 CRC32C checksum = new CRC32C();
                 checksum.update(entries.command().duplicate());
-                listener.termStarted(
-                        new PeerHello.TermStart(entries.term(), entries.index(), (int) checksum.getValue()));
+                listener.onTermStarted(
+                        new PeerIdentities.TermStart(entries.term(), entries.index(), (int) checksum.getValue()));
             }
             index = entries.index();
             term = entries.term();
@@ -139,7 +139,7 @@ final class NodeStateMachine implements StateMachine {
         proposals.dispatchResults();
         applier.wakeWatches();
         proposals.releaseClaimed();
-        listener.applied(index, entryBytes);
+        listener.onApplied(index, entryBytes);
         entryBytes = 0;
     }
 

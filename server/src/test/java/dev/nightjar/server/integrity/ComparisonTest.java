@@ -14,36 +14,36 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class ComparisonTest {
-    private static List<Long> wrong(int members, long... digests) {
+    private static List<Long> corruptMembers(int members, long... digests) {
         Map<MemberId, Long> byMember = new HashMap<>();
         for (long digest : digests) {
             byMember.put(new MemberId(byMember.size() + 1), digest);
         }
         return new Comparison(byMember, members)
-                .wrong().stream().map(MemberId::value).toList();
+                .corruptMembers().stream().map(MemberId::value).toList();
     }
 
     @Test
     void no_member_is_corrupt_if_all_reported_hashes_match() {
-        assertThat(wrong(3, 7, 7, 7)).isEmpty();
-        assertThat(wrong(3, 7, 7)).isEmpty();
-        assertThat(wrong(3, 7)).isEmpty();
+        assertThat(corruptMembers(3, 7, 7, 7)).isEmpty();
+        assertThat(corruptMembers(3, 7, 7)).isEmpty();
+        assertThat(corruptMembers(3, 7)).isEmpty();
     }
 
     @Test
     void members_that_differ_from_the_majority_are_corrupt() {
-        assertThat(wrong(3, 7, 8, 7)).containsExactly(2L);
-        assertThat(wrong(3, 8, 7, 7)).containsExactly(1L);
-        assertThat(wrong(5, 7, 8, 7, 9, 7)).containsExactly(2L, 4L);
-        assertThat(wrong(4, 7, 7, HashExchange.LACKING, 7)).containsExactly(3L);
+        assertThat(corruptMembers(3, 7, 8, 7)).containsExactly(2L);
+        assertThat(corruptMembers(3, 8, 7, 7)).containsExactly(1L);
+        assertThat(corruptMembers(5, 7, 8, 7, 9, 7)).containsExactly(2L, 4L);
+        assertThat(corruptMembers(4, 7, 7, HashExchange.MISSING_REVISION, 7)).containsExactly(3L);
     }
 
     @Test
     void corrupt_member_is_unknown_without_a_majority() {
-        assertThat(wrong(2, 7, 8)).containsExactly(0L);
-        assertThat(wrong(3, 7, 8)).containsExactly(0L);
-        assertThat(wrong(3, 7, 8, 9)).containsExactly(0L);
-        assertThat(wrong(4, 7, 7, 8, 8)).containsExactly(0L);
-        assertThat(wrong(5, 7, 7, 8)).containsExactly(0L);
+        assertThat(corruptMembers(2, 7, 8)).containsExactly(0L);
+        assertThat(corruptMembers(3, 7, 8)).containsExactly(0L);
+        assertThat(corruptMembers(3, 7, 8, 9)).containsExactly(0L);
+        assertThat(corruptMembers(4, 7, 7, 8, 8)).containsExactly(0L);
+        assertThat(corruptMembers(5, 7, 7, 8)).containsExactly(0L);
     }
 }

@@ -15,7 +15,7 @@ import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.mvcc.KvHash;
 import dev.nightjar.server.integrity.HashExchange.Comparison;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.ThreeMembers;
+import dev.nightjar.server.node.ThreeNodeCluster;
 import dev.nightjar.server.peer.PeerQueries.Topic;
 import java.nio.file.Path;
 import java.util.List;
@@ -66,34 +66,36 @@ class HashExchangeTest {
         });
     }
 
-    private static List<HashExchange> exchanges(ThreeMembers cluster) {
-        return ThreeMembers.ALL.stream()
+    private static List<HashExchange> exchanges(ThreeNodeCluster cluster) {
+        return ThreeNodeCluster.ALL.stream()
                 .map(member -> new HashExchange(cluster.node(member)))
                 .toList();
     }
 
     /** Asserts that no peer disagrees with the hash; returns how many peers had a comparable one. */
-    private int compare(HashExchange exchange, KvHash own, Topic topic) {
-        Comparison found = exchange.compare(own, topic).join();
-        assertThat(found.wrong()).as("%s of %s, seed %d", found, own, seed).isEmpty();
-        return found.digests().size() - 1;
+    private int compare(HashExchange exchange, KvHash local, Topic topic) {
+        Comparison comparison = exchange.compare(local, topic).join();
+        assertThat(comparison.corruptMembers())
+                .as("%s of %s, seed %d", comparison, local, seed)
+                .isEmpty();
+        return comparison.digests().size() - 1;
     }
 
     @Test
     void hashes_match_under_concurrent_writes_and_compactions() throws Exception {
-        try (ThreeMembers cluster = new ThreeMembers(directory)) {
+        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
             List<HashExchange> exchanges = exchanges(cluster);
-            for (MemberId member : ThreeMembers.ALL) {
+            for (MemberId member : ThreeNodeCluster.ALL) {
                 write(cluster.node(member), new Random(seed + member.value()));
             }
             int computed = 0;
-            int kept = 0;
-            for (int i = 0; written.get() < WRITES || computed < COMPARISONS || kept < COMPARISONS; i++) {
-                Node node = cluster.node(ThreeMembers.ALL.get(i % 3));
+            int stored = 0;
+            for (int i = 0; written.get() < WRITES || computed < COMPARISONS || stored < COMPARISONS; i++) {
+                Node node = cluster.node(ThreeNodeCluster.ALL.get(i % 3));
                 HashExchange exchange = exchanges.get(i % 3);
-                computed += compare(exchange, exchange.own(0).join(), Topic.HASH);
+                computed += compare(exchange, exchange.localHash(0).join(), Topic.HASH);
                 for (KvHash hash : node.store().compaction().hashes()) {
-                    kept += compare(exchange, hash, Topic.COMPACTION_HASH);
+                    stored += compare(exchange, hash, Topic.COMPACTION_HASH);
                 }
             }
         }
@@ -101,15 +103,16 @@ class HashExchangeTest {
 
     @Test
     void member_that_lacks_an_applied_revision_is_detected() throws Exception {
-        try (ThreeMembers cluster = new ThreeMembers(directory)) {
-            MemberId asking = ThreeMembers.ALL.getFirst();
+        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
+            MemberId requester = ThreeNodeCluster.ALL.getFirst();
             List<HashExchange> exchanges = exchanges(cluster);
             HashExchange exchange = exchanges.getFirst();
-            KvHash own = exchange.own(0).join();
-            KvHash ahead = new KvHash(own.hash(), own.compactedRevision(), own.revision() + 1);
-            ThreeMembers.await(() -> {
-                Comparison found = exchange.compare(ahead, Topic.HASH).join();
-                return found.digests().size() == 3 && found.wrong().equals(List.of(asking));
+            KvHash local = exchange.localHash(0).join();
+            KvHash ahead = new KvHash(local.hash(), local.compactedRevision(), local.revision() + 1);
+            ThreeNodeCluster.await(() -> {
+                Comparison comparison = exchange.compare(ahead, Topic.HASH).join();
+                return comparison.digests().size() == 3
+                        && comparison.corruptMembers().equals(List.of(requester));
             });
         }
     }

@@ -59,13 +59,13 @@ class NewerEntryTest {
 
     @Test
     void unknown_entry_format_stops_only_the_member_that_receives_it() throws Exception {
-        try (ThreeMembers cluster = new ThreeMembers(directory)) {
+        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
             MemberId leader = cluster.awaitLeader(null);
-            MemberId old = ThreeMembers.ALL.stream()
+            MemberId old = ThreeNodeCluster.ALL.stream()
                     .filter(member -> !member.equals(leader))
                     .findFirst()
                     .orElseThrow();
-            cluster.network.change(old, NewerEntryTest::raiseFormat);
+            cluster.network.rewrite(old, NewerEntryTest::raiseFormat);
             assertThat(put(cluster.node(leader), KEY)).isInstanceOf(Result.Put.class);
             assertThat(cluster.node(old).stopped().join())
                     .hasStackTraceContaining("the log holds an entry of format 3, which this version does not know");

@@ -15,7 +15,7 @@ import dev.nightjar.server.TestStore;
 import dev.nightjar.server.node.maintenance.CompactionSettings;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
 import dev.nightjar.server.node.maintenance.StoreMaintenance;
-import dev.nightjar.server.node.proposal.ManualSchedule;
+import dev.nightjar.server.node.proposal.ManualScheduler;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
@@ -40,7 +40,7 @@ final class NodeEventsTest {
         store = TestStore.open(directory);
         StoreMaintenance maintenance = new StoreMaintenance(
                 store,
-                new ManualSchedule(),
+                new ManualScheduler(),
                 CompactionSettings.DEFAULT,
                 failure -> {},
                 e -> false,

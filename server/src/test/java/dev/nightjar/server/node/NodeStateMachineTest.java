@@ -28,7 +28,7 @@ import dev.nightjar.core.watch.WatchableStore;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.TestStore;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
-import dev.nightjar.server.node.proposal.ManualLoop;
+import dev.nightjar.server.node.proposal.ManualEventLoop;
 import dev.nightjar.server.node.proposal.ManualProposer;
 import dev.nightjar.server.node.proposal.PendingProposals;
 import java.io.IOException;
@@ -51,13 +51,13 @@ final class NodeStateMachineTest {
     @TempDir
     Path directory;
 
-    private final ManualLoop loop = new ManualLoop();
+    private final ManualEventLoop loop = new ManualEventLoop();
 
     private final ResponseBudget budget = new ResponseBudget(1 << 20);
     private final PendingProposals proposals = new PendingProposals(new MemberId(1), 0, budget);
     private final ManualProposer proposer = new ManualProposer(proposals, loop);
 
-    private final Heard heard = new Heard();
+    private final RecordingListener listener = new RecordingListener();
     private final List<Result> outcomes = new ArrayList<>();
     private Executor maintenance = Runnable::run;
     private MvccStore store;
@@ -75,7 +75,7 @@ final class NodeStateMachineTest {
                 store,
                 new Applier(store, watches, new Registries(store, new LeaseTable(), LoginObserver.NONE), budget),
                 proposals,
-                heard,
+                listener,
                 task -> maintenance.execute(task),
                 MaintenanceObserver.NONE);
     }
@@ -86,11 +86,11 @@ final class NodeStateMachineTest {
     }
 
     /** Records the indexes that are reported as applied. */
-    private static final class Heard implements NodeStateMachine.Listener {
+    private static final class RecordingListener implements NodeStateMachine.Listener {
         final List<Long> applied = new ArrayList<>();
 
         @Override
-        public void applied(long index, long bytes) {
+        public void onApplied(long index, long bytes) {
             applied.add(index);
         }
 
@@ -168,7 +168,7 @@ final class NodeStateMachineTest {
         loop.run();
         assertThat(outcomes).containsExactly(new Result.Put(2, null));
         assertThat(proposer.pendingWrites()).isZero();
-        assertThat(heard.applied).containsExactly(5L);
+        assertThat(listener.applied).containsExactly(5L);
         assertThat(store.appliedIndex()).isEqualTo(5);
     }
 
@@ -190,20 +190,20 @@ final class NodeStateMachineTest {
         assertThat(store.publishedRevision()).isEqualTo(3);
         machine.apply(new Committed(first, second, replayed(3, put("a", 1))));
         assertThat(store.publishedRevision()).isEqualTo(4);
-        assertThat(heard.applied).containsExactly(2L, 3L);
+        assertThat(listener.applied).containsExactly(2L, 3L);
     }
 
     @Test
     void large_entries_are_committed_in_several_frames() {
         LogEntry large = replayed(1, put("a", 700_000));
         machine.apply(new Committed(large, new LogEntry(2, large.command, null), new LogEntry(3, large.command, null)));
-        assertThat(heard.applied).containsExactly(2L, 3L);
+        assertThat(listener.applied).containsExactly(2L, 3L);
         assertThat(store.publishedRevision()).isEqualTo(4);
     }
 
     @Test
     void small_entries_with_large_effects_are_committed_in_several_frames() {
-        byte[] keep = PutRequest.newBuilder()
+        byte[] ignoreValue = PutRequest.newBuilder()
                 .setKey(ByteString.copyFromUtf8("a"))
                 .setIgnoreValue(true)
                 .build()
@@ -211,10 +211,10 @@ final class NodeStateMachineTest {
         LogEntry[] entries = new LogEntry[5];
         entries[0] = replayed(1, put("a", 700_000));
         for (int i = 1; i < entries.length; i++) {
-            entries[i] = replayed(1 + i, keep);
+            entries[i] = replayed(1 + i, ignoreValue);
         }
         machine.apply(new Committed(entries));
-        assertThat(heard.applied).containsExactly(2L, 4L, 5L);
+        assertThat(listener.applied).containsExactly(2L, 4L, 5L);
         assertThat(store.publishedRevision()).isEqualTo(6);
     }
 
@@ -232,8 +232,8 @@ final class NodeStateMachineTest {
     @Test
     void new_entry_below_the_applied_index_stops_the_member_and_fails_its_write() {
         machine.apply(new Committed(replayed(5, put("a", 1))));
-        LogEntry taken = proposed(3, put("b", 1));
-        assertThatThrownBy(() -> machine.apply(new Committed(taken)))
+        LogEntry stale = proposed(3, put("b", 1));
+        assertThatThrownBy(() -> machine.apply(new Committed(stale)))
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessage("entry 3 is new, but the store has already applied entry 5");
         loop.run();
@@ -259,7 +259,7 @@ final class NodeStateMachineTest {
         assertThat(store.appliedIndex()).isEqualTo(4);
         machine.apply(new Committed(replayed(4, put("b", 1)), replayed(6, put("c", 1))));
         assertThat(store.publishedRevision()).isEqualTo(4);
-        assertThat(heard.applied).containsExactly(4L, 3L, 6L);
+        assertThat(listener.applied).containsExactly(4L, 3L, 6L);
     }
 
     @Test

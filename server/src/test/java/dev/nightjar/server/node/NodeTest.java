@@ -60,15 +60,16 @@ final class NodeTest {
         return start(quotaBytes, snapshotCount, loops.all());
     }
 
-    private Node start(long quotaBytes, long snapshotCount, List<EventLoop> own) throws Exception {
-        return start(SELF, quotaBytes, snapshotCount, own);
+    private Node start(long quotaBytes, long snapshotCount, List<EventLoop> eventLoops) throws Exception {
+        return start(SELF, quotaBytes, snapshotCount, eventLoops);
     }
 
     private Node start(MemberId self) throws Exception {
         return start(self, 1 << 30, 10_000, loops.all());
     }
 
-    private Node start(MemberId self, long quotaBytes, long snapshotCount, List<EventLoop> own) throws Exception {
+    private Node start(MemberId self, long quotaBytes, long snapshotCount, List<EventLoop> eventLoops)
+            throws Exception {
         Node node = Node.start(
                 new NodeSettings(
                         directory.resolve("data"),
@@ -82,7 +83,7 @@ final class NodeTest {
                         WatchLimits.DEFAULT,
                         false,
                         CompactionSettings.DEFAULT),
-                own,
+                eventLoops,
                 PeerNetwork.none(),
                 MemberDisk.REAL,
                 NodeObservers.NONE);
@@ -138,9 +139,9 @@ final class NodeTest {
     }
 
     /** Returns the contents of a directory's files by name. */
-    private static Map<String, byte[]> contents(Path top) throws IOException {
+    private static Map<String, byte[]> contents(Path directory) throws IOException {
         Map<String, byte[]> contents = new TreeMap<>();
-        try (Stream<Path> files = Files.list(top)) {
+        try (Stream<Path> files = Files.list(directory)) {
             for (Path file : files.toList()) {
                 contents.put(file.toFile().getName(), Files.readAllBytes(file));
             }
@@ -148,12 +149,12 @@ final class NodeTest {
         return contents;
     }
 
-    private static void replace(Path top, Map<String, byte[]> contents) throws IOException {
-        for (String name : contents(top).keySet()) {
-            Files.delete(top.resolve(name));
+    private static void replace(Path directory, Map<String, byte[]> contents) throws IOException {
+        for (String name : contents(directory).keySet()) {
+            Files.delete(directory.resolve(name));
         }
         for (Map.Entry<String, byte[]> file : contents.entrySet()) {
-            Files.write(top.resolve(file.getKey()), file.getValue());
+            Files.write(directory.resolve(file.getKey()), file.getValue());
         }
     }
 
@@ -208,7 +209,7 @@ final class NodeTest {
     }
 
     /** A list of event loops that throws when it is read. */
-    private static final class BrokenLoops extends AbstractList<EventLoop> {
+    private static final class FailingEventLoops extends AbstractList<EventLoop> {
         @Override
         public EventLoop get(int index) {
             throw new AssertionError("no such loop, on purpose");
@@ -222,7 +223,7 @@ final class NodeTest {
 
     @Test
     void failed_start_releases_threads_and_files_after_raft_has_started() throws Exception {
-        assertThatThrownBy(() -> start(1 << 30, 10_000, new BrokenLoops()))
+        assertThatThrownBy(() -> start(1 << 30, 10_000, new FailingEventLoops()))
                 .isInstanceOf(AssertionError.class)
                 .hasMessage("no such loop, on purpose");
         OwnThreads.awaitEndBesideLoops();

@@ -85,14 +85,14 @@ final class NodeThreadsTest {
     private static int fill(ExecutorService readers, CountDownLatch release) {
         for (int accepted = 0; ; accepted++) {
             try {
-                readers.execute(() -> awaitIt(release));
+                readers.execute(() -> await(release));
             } catch (RejectedExecutionException e) {
                 return accepted;
             }
         }
     }
 
-    private static void awaitIt(CountDownLatch latch) {
+    private static void await(CountDownLatch latch) {
         try {
             latch.await();
         } catch (InterruptedException e) {

@@ -42,9 +42,9 @@ class SubmitAsLeaderTest {
     @Test
     void an_expiry_takes_effect_only_in_the_term_and_on_the_leader_that_decided_it(@TempDir Path directory)
             throws UnusableFilesException {
-        try (ThreeMembers cluster = new ThreeMembers(directory)) {
+        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
             MemberId first = cluster.awaitLeader(null);
-            MemberId second = ThreeMembers.ALL.get((ThreeMembers.ALL.indexOf(first) + 1) % 3);
+            MemberId second = ThreeNodeCluster.ALL.get((ThreeNodeCluster.ALL.indexOf(first) + 1) % 3);
             Node deposed = cluster.node(first);
             Node successor = cluster.node(second);
             long oldTerm = deposed.status().term();
@@ -55,7 +55,7 @@ class SubmitAsLeaderTest {
             LeaseCommand expiry = new LeaseCommand(LEASE, 0, lease.recordedMillis());
 
             deposed.transferLeadership(second).join();
-            ThreeMembers.await(() -> successor.lessor().leaderTerm() > oldTerm);
+            ThreeNodeCluster.await(() -> successor.lessor().leaderTerm() > oldTerm);
             long newTerm = successor.lessor().leaderTerm();
 
             Result refused = new Result.Failed(ApiError.NOT_LEADER);

@@ -38,7 +38,7 @@ import org.slf4j.LoggerFactory;
  *   LOCK      locked while a process uses the directory
  *   format    the layout version, cluster ID and member ID
  *   owner     ties the log, store and snapshots to this directory, see {@link Ownership}
- *   peers     the runs of this member and its peers, see {@link PeerLedger}
+ *   peers     the runs of this member and its peers, see {@link PeerIdentities}
  *   founding  a marker that exists during {@link MemberInitializer#bootstrap}
  * </pre>
  */
@@ -48,35 +48,35 @@ public final class DataDirectory implements AutoCloseable {
     private static final Pattern FORMAT =
             Pattern.compile("nightjar 1\ncluster ([0-9a-f]{1,16})\nmember ([0-9a-f]{1,16})\n");
     /** The number of foreign files that an error message lists. */
-    private static final int NAMES_TOLD = 5;
+    private static final int MAX_NAMES_LISTED = 5;
 
-    private static final String FORMAT_TEMPORARY = "format.tmp";
+    private static final String FORMAT_TEMP_FILE = "format.tmp";
     private static final Set<String> TEMPORARY_NAMES =
-            Set.of(FORMAT_TEMPORARY, OwnerFile.NAME + ".tmp", PeerLedger.NAME + ".tmp");
+            Set.of(FORMAT_TEMP_FILE, OwnerFile.NAME + ".tmp", PeerIdentities.NAME + ".tmp");
     static final String FORMAT_FILE = "format";
     static final String LOCK = "LOCK";
     static final String WAL = "wal";
     static final String STORE = "store";
     static final String SNAP = "snap";
     static final String RESERVE = "reserve";
-    static final String FOUNDING = "founding";
+    static final String BOOTSTRAP_MARKER = "founding";
     private static final String FIXTURES = "fixtures";
 
     /** Exists in the root of a fresh volume, which is often mounted directly at the data directory. */
-    static final String FILE_SYSTEMS_OWN = "lost+found";
+    static final String LOST_AND_FOUND = "lost+found";
 
-    private static final Set<String> OWN_NAMES = Set.of(
+    private static final Set<String> KNOWN_NAMES = Set.of(
             WAL,
             STORE,
             SNAP,
             RESERVE,
-            FOUNDING,
+            BOOTSTRAP_MARKER,
             FIXTURES,
             LOCK,
             FORMAT_FILE,
-            FILE_SYSTEMS_OWN,
+            LOST_AND_FOUND,
             OwnerFile.NAME,
-            PeerLedger.NAME);
+            PeerIdentities.NAME);
 
     private final Path root;
 
@@ -86,13 +86,13 @@ public final class DataDirectory implements AutoCloseable {
     private final DirectoryLock lock;
     private final Ownership ownership;
 
-    private DataDirectory(Path root, @Nullable Path logDirectory, Identity whenFresh, DirectoryLock lock)
+    private DataDirectory(Path root, @Nullable Path logDirectory, Identity initialIdentity, DirectoryLock lock)
             throws IOException, UnusableFilesException {
         if (!Files.exists(root.resolve(FORMAT_FILE))) {
             Ownership.requireUnused(root, logDirectory);
-            writeFormat(root, whenFresh);
+            writeFormat(root, initialIdentity);
         }
-        warnOfStrangers(root, namesBesideLog(root, logDirectory));
+        warnAboutUnknownFiles(root, listExceptLog(root, logDirectory));
         this.root = root;
         this.logDirectory = logDirectory;
         this.lock = lock;
@@ -105,17 +105,17 @@ public final class DataDirectory implements AutoCloseable {
      * Opens and locks a data directory, creating it if needed.
      *
      * @param logDirectory {@code --wal-dir}, or null for the default
-     * @param whenFresh the identity to record if the directory is new
+     * @param initialIdentity the identity to record if the directory is new
      * @throws UnusableFilesException if the directory has foreign content or is in use
      */
-    public static DataDirectory open(Path root, @Nullable Path logDirectory, Identity whenFresh)
+    public static DataDirectory open(Path root, @Nullable Path logDirectory, Identity initialIdentity)
             throws UnusableFilesException {
         try {
             create(root);
-            refuseForeign(root, namesBesideLog(root, logDirectory));
+            rejectForeignFiles(root, listExceptLog(root, logDirectory));
             DirectoryLock lock = lock(root);
             try {
-                return new DataDirectory(root, logDirectory, whenFresh, lock);
+                return new DataDirectory(root, logDirectory, initialIdentity, lock);
             } catch (IOException | UnusableFilesException | RuntimeException e) {
                 lock.close();
                 throw e;
@@ -143,7 +143,7 @@ public final class DataDirectory implements AutoCloseable {
         } catch (IOException e) {
             failure = e;
         }
-        for (String name : OWN_NAMES) {
+        for (String name : KNOWN_NAMES) {
             Path entry = root.resolve(name);
             try {
                 if (Files.exists(entry)) {
@@ -162,7 +162,7 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     private static void restrictTree(Path path) throws IOException {
-        if (path.endsWith(FILE_SYSTEMS_OWN)) {
+        if (path.endsWith(LOST_AND_FOUND)) {
             return;
         }
         OwnerOnlyFiles.restrict(path);
@@ -184,38 +184,40 @@ public final class DataDirectory implements AutoCloseable {
         return DirectoryLock.acquire(root, "data", "");
     }
 
-    static void refuseForeign(Path root, Set<String> names) throws UnusableFilesException {
+    static void rejectForeignFiles(Path root, Set<String> names) throws UnusableFilesException {
         if (names.contains(FORMAT_FILE)) {
             return;
         }
         Set<String> foreign = new TreeSet<>(names);
-        foreign.removeAll(Set.of(LOCK, FIXTURES, FILE_SYSTEMS_OWN));
+        foreign.removeAll(Set.of(LOCK, FIXTURES, LOST_AND_FOUND));
         if (foreign.contains("member")) {
             throw new UnusableFilesException("the data directory " + root
                     + " belongs to an etcd server. To migrate its data, stop etcd and restore into a new directory: "
                     + "nightjar snapshot restore " + root.resolve("member/snap/db")
                     + " --skip-hash-check --data-dir=DIRECTORY");
         }
-        if (!foreign.isEmpty() && OWN_NAMES.containsAll(foreign)) {
+        if (!foreign.isEmpty() && KNOWN_NAMES.containsAll(foreign)) {
             throw new UnusableFilesException("the data directory " + root
                     + " is incomplete: a restore into it was interrupted. Remove it and restore again");
         }
         if (!foreign.isEmpty()) {
             throw new UnusableFilesException(
-                    "the data directory " + root + " is not empty and not Nightjar's: it holds " + someOf(foreign));
+                    "the data directory " + root + " is not empty and not Nightjar's: it holds " + abbreviate(foreign));
         }
     }
 
-    private static String someOf(Set<String> names) {
-        String some = names.stream().limit(NAMES_TOLD).collect(Collectors.joining(", "));
-        return names.size() <= NAMES_TOLD ? some : some + " and " + (names.size() - NAMES_TOLD) + " more";
+    private static String abbreviate(Set<String> names) {
+        String listed = names.stream().limit(MAX_NAMES_LISTED).collect(Collectors.joining(", "));
+        return names.size() <= MAX_NAMES_LISTED
+                ? listed
+                : listed + " and " + (names.size() - MAX_NAMES_LISTED) + " more";
     }
 
     /** Durably writes the {@code format} file, which marks the directory as initialized. */
     static void writeFormat(Path root, Identity identity) throws IOException {
         String text = "nightjar 1\ncluster " + Long.toHexString(identity.clusterId()) + "\nmember "
                 + identity.memberId() + "\n";
-        Path temporary = root.resolve(FORMAT_TEMPORARY);
+        Path temporary = root.resolve(FORMAT_TEMP_FILE);
         try (FileChannel channel = OwnerOnlyFiles.open(
                 temporary, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
             ByteBuffer bytes = StandardCharsets.US_ASCII.encode(text);
@@ -250,9 +252,9 @@ public final class DataDirectory implements AutoCloseable {
         return new Identity(Long.parseUnsignedLong(matcher.group(1), 16), MemberId.parse(matcher.group(2)));
     }
 
-    private static void warnOfStrangers(Path root, Set<String> names) {
+    private static void warnAboutUnknownFiles(Path root, Set<String> names) {
         for (String name : names) {
-            if (!OWN_NAMES.contains(name)) {
+            if (!KNOWN_NAMES.contains(name)) {
                 LOG.atWarn()
                         .addKeyValue("filename", name)
                         .addKeyValue("data-dir", root)
@@ -262,7 +264,7 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     /** Lists a data directory, omitting a {@code --wal-dir} that is inside it. */
-    static Set<String> namesBesideLog(Path root, @Nullable Path logDirectory) throws IOException {
+    static Set<String> listExceptLog(Path root, @Nullable Path logDirectory) throws IOException {
         Set<String> names = names(root);
         if (logDirectory != null) {
             Path log = logDirectory.toAbsolutePath().normalize();

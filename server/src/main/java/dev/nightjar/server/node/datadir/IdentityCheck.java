@@ -7,8 +7,9 @@ package dev.nightjar.server.node.datadir;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.cluster.MemberRegistry;
-import dev.nightjar.server.node.datadir.PeerHello.Run;
-import dev.nightjar.server.node.datadir.PeerHello.TermStart;
+import dev.nightjar.server.node.datadir.PeerIdentities.Hello;
+import dev.nightjar.server.node.datadir.PeerIdentities.Run;
+import dev.nightjar.server.node.datadir.PeerIdentities.TermStart;
 import dev.nightjar.server.peer.Handshake;
 import dev.nightjar.server.peer.PeerException;
 import java.nio.BufferUnderflowException;
@@ -27,11 +28,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Keeps a member that has lost its data from voting or acknowledging entries. Thread-safe.
  *
- * <p>Such a member cannot detect the loss itself, so its peers do. Both ends of every connection exchange a
- * {@link PeerHello} before any request, and durably record a new peer before they use the connection. This needs
- * neither a leader nor a current log. A member stops if a peer has recorded it with another incarnation (its directory
- * was wiped) or with a run that its {@link PeerLedger} lacks (its directory is an older copy). There are two
- * exceptions:
+ * <p>Such a member cannot detect the loss itself, so its peers do. Both ends of every connection exchange a hello
+ * before any request, and durably record a new peer before they use the connection. This needs neither a leader nor a
+ * current log. A member stops if a peer has recorded it with another incarnation (its directory was wiped) or with a
+ * run that its {@link PeerIdentities} lacks (its directory is an older copy). There are two exceptions:
  *
  * <ul>
  *   <li>A member that has never had a leader defers to one that has, because it may have recorded only the wiped
@@ -51,7 +51,7 @@ public final class IdentityCheck implements Handshake {
     private static final int MAX_REJECTED = 100;
 
     private final MemberId self;
-    private final PeerLedger ledger;
+    private final PeerIdentities identities;
     private final MemberRegistry registry;
     private final Supplier<@Nullable MemberId> leader;
     private final Consumer<Throwable> stop;
@@ -62,7 +62,7 @@ public final class IdentityCheck implements Handshake {
     /** Peers whose rejection has been logged; they retry several times a second. */
     private final Set<Long> rejected = new HashSet<>();
 
-    /** Completes when every incarnation in the ledger is on disk. */
+    /** Completes when every recorded incarnation is on disk. */
     private CompletableFuture<Void> saved = CompletableFuture.completedFuture(null);
 
     private boolean lost;
@@ -70,36 +70,36 @@ public final class IdentityCheck implements Handshake {
     /** @param stop receives the cause if this member must stop */
     public IdentityCheck(
             MemberId self,
-            PeerLedger ledger,
+            PeerIdentities identities,
             MemberRegistry registry,
             Supplier<@Nullable MemberId> leader,
             Consumer<Throwable> stop) {
         this.leader = leader;
         this.self = self;
-        this.ledger = ledger;
+        this.identities = identities;
         this.registry = registry;
         this.stop = stop;
     }
 
     /** Records that a leader is known. Must complete before this member publishes itself to the registry. */
-    public CompletableFuture<Void> join() {
-        return ledger.join() ? ledger.saveAsync() : CompletableFuture.completedFuture(null);
+    public CompletableFuture<Void> markJoined() {
+        return identities.markJoined() ? identities.saveAsync() : CompletableFuture.completedFuture(null);
     }
 
     @Override
     public ByteBuffer hello() {
-        return ownHello().encode();
+        return localHello().encode();
     }
 
-    private PeerHello ownHello() {
-        ledger.forget(registry.removed().keySet());
-        PeerHello hello = ledger.view(leader.get() != null);
+    private Hello localHello() {
+        identities.removePeers(registry.removed().keySet());
+        Hello hello = identities.toHello(leader.get() != null);
         for (Member member : registry.all()) {
             if (member.getClientURLsCount() > 0) {
                 hello.runs().putIfAbsent(member.getID(), Run.UNKNOWN);
             }
         }
-        hello.runs().put(self.value(), ledger.currentRun());
+        hello.runs().put(self.value(), identities.currentRun());
         return hello;
     }
 
@@ -107,35 +107,35 @@ public final class IdentityCheck implements Handshake {
     public synchronized CompletableFuture<Void> verify(MemberId peer, ByteBuffer hello, boolean confirmed)
             throws PeerException {
         if (lost) {
-            throw refusal("member " + self + " has lost its data");
+            throw rejection("member " + self + " has lost its data");
         }
         if (!hello.hasRemaining()) {
             return CompletableFuture.completedFuture(null); // an older version sends no hello
         }
-        PeerHello theirs = decode(peer, hello);
-        PeerHello ours = ownHello();
-        checkSelf(peer, ours, theirs);
-        if (isReplaced(peer, theirs, ours)) {
-            throw warn(peer, "member " + peer + " has another data directory than before");
+        Hello remote = decode(peer, hello);
+        Hello local = localHello();
+        checkSelf(peer, local, remote);
+        if (isReplaced(peer, remote, local)) {
+            throw reject(peer, "member " + peer + " has a different data directory than before");
         }
-        TermStart fork = ours.conflictWith(theirs);
+        TermStart fork = local.conflictWith(remote);
         if (fork != null) {
-            String finding = "members " + self + " and " + peer + " applied different entries in term " + fork.term()
+            String reason = "members " + self + " and " + peer + " applied different entries in term " + fork.term()
                     + ": they have different histories";
             // The term may have been replayed only after an earlier connection to the other branch was accepted.
-            boolean outvoted = !ours.hasLeader() || peer.equals(leader.get());
-            throw theirs.hasLeader() && outvoted ? stop(finding) : warn(peer, finding);
+            boolean outvoted = !local.hasLeader() || peer.equals(leader.get());
+            throw remote.hasLeader() && outvoted ? stop(reason) : reject(peer, reason);
         }
         rejected.remove(peer.value());
-        record(peer, ours, theirs, confirmed);
+        record(peer, local, remote, confirmed);
         return saved;
     }
 
-    private static PeerHello decode(MemberId peer, ByteBuffer bytes) throws PeerException {
+    private static Hello decode(MemberId peer, ByteBuffer bytes) throws PeerException {
         try {
-            PeerHello hello = PeerHello.decode(bytes);
+            Hello hello = Hello.decode(bytes);
             if (hello.runs().getOrDefault(peer.value(), Run.UNKNOWN).incarnation() == 0) {
-                throw refusal("the hello does not name its sender");
+                throw rejection("the hello does not name its sender");
             }
             return hello;
         } catch (BufferUnderflowException e) {
@@ -144,32 +144,35 @@ public final class IdentityCheck implements Handshake {
     }
 
     /** Returns whether a witness has recorded a member with a data directory other than its current one. */
-    private static boolean isReplaced(MemberId member, PeerHello ofMember, PeerHello ofWitness) {
-        Run known = ofWitness.runs().get(member.value());
-        Run actual = ofMember.runs().getOrDefault(member.value(), Run.UNKNOWN);
+    private static boolean isReplaced(MemberId member, Hello memberHello, Hello witnessHello) {
+        Run known = witnessHello.runs().get(member.value());
+        Run actual = memberHello.runs().getOrDefault(member.value(), Run.UNKNOWN);
         if (known == null || known.incarnation() == actual.incarnation()) {
             return false;
         }
-        return !ofMember.joined() || (known.incarnation() != 0 && ofWitness.joined());
+        return !memberHello.joined() || (known.incarnation() != 0 && witnessHello.joined());
     }
 
-    private void checkSelf(MemberId peer, PeerHello ours, PeerHello theirs) throws PeerException {
-        if (isReplaced(self, ours, theirs)) {
-            if (ledger.isRestored() && (ours.joined() || !isOutvotedWith(peer))) {
-                throw warn(peer, "member " + peer + " was not restored from the snapshot");
+    private void checkSelf(MemberId peer, Hello local, Hello remote) throws PeerException {
+        if (isReplaced(self, local, remote)) {
+            if (identities.isRestored() && (local.joined() || !addOldClusterMember(peer))) {
+                throw reject(peer, "member " + peer + " was not restored from the snapshot");
             }
             throw stop("member " + self + " has already been bootstrapped: member " + peer
                     + " knows it from another data directory");
         }
-        Run known = theirs.runs().get(self.value());
-        if (known != null && known.incarnation() == ledger.currentRun().incarnation() && !ledger.includes(known)) {
-            ledger.discardRun(); // otherwise a restart loop would push the evidence out of the ledger
+        Run known = remote.runs().get(self.value());
+        if (known != null
+                && known.incarnation() == identities.currentRun().incarnation()
+                && !identities.includes(known)) {
+            identities.discardRun(); // otherwise a restart loop would push the evidence out of the file
             throw stop("the data directory of member " + self + " is an outdated copy: member " + peer
                     + " knows a later start of it");
         }
     }
 
-    private boolean isOutvotedWith(MemberId peer) {
+    /** Counts a peer as a survivor of the old cluster; returns whether those are now at least half of the members. */
+    private boolean addOldClusterMember(MemberId peer) {
         List<Member> members = registry.all();
         if (members.stream().anyMatch(member -> member.getID() == peer.value())) {
             oldClusterMembers.add(peer.value());
@@ -182,48 +185,48 @@ public final class IdentityCheck implements Handshake {
      * only if confirmed, so that neither an outdated copy nor a copy started at another address replaces the record of
      * the original.
      */
-    private void record(MemberId peer, PeerHello ours, PeerHello theirs, boolean confirmed) {
+    private void record(MemberId peer, Hello local, Hello remote, boolean confirmed) {
         boolean newIncarnation = false;
         boolean newRun = false;
-        for (Map.Entry<Long, Run> entry : theirs.runs().entrySet()) {
+        for (Map.Entry<Long, Run> entry : remote.runs().entrySet()) {
             long member = entry.getKey();
             Run run = entry.getValue();
-            boolean firstHand = member == peer.value();
-            if (member == self.value() || run.incarnation() == 0 || !(firstHand || theirs.joined())) {
+            boolean direct = member == peer.value();
+            if (member == self.value() || run.incarnation() == 0 || !(direct || remote.joined())) {
                 continue;
             }
-            long known = ours.runs().getOrDefault(member, Run.UNKNOWN).incarnation();
-            if (known == 0 || (known != run.incarnation() && !ours.joined())) {
-                newIncarnation |= !registry.removed().containsKey(member) && ledger.put(member, run);
-            } else if (firstHand && confirmed) {
-                newRun = ledger.put(member, run);
+            long known = local.runs().getOrDefault(member, Run.UNKNOWN).incarnation();
+            if (known == 0 || (known != run.incarnation() && !local.joined())) {
+                newIncarnation |= !registry.removed().containsKey(member) && identities.put(member, run);
+            } else if (direct && confirmed) {
+                newRun = identities.put(member, run);
             }
         }
         if (newIncarnation) {
-            saved = ledger.saveAsync();
+            saved = identities.saveAsync();
         } else if (newRun) {
-            var _ = ledger.saveAsync(); // not awaited: a hung disk must not keep a member from reconnecting
+            var _ = identities.saveAsync(); // not awaited: a hung disk must not keep a member from reconnecting
         }
     }
 
-    private PeerException stop(String finding) {
+    private PeerException stop(String reason) {
         lost = true;
-        var _ = ledger.saveAsync().whenComplete((_, _) -> stop.accept(new MemberLostException(finding, null)));
-        return refusal(finding);
+        var _ = identities.saveAsync().whenComplete((_, _) -> stop.accept(new MemberLostException(reason, null)));
+        return rejection(reason);
     }
 
-    private PeerException warn(MemberId peer, String finding) {
+    private PeerException reject(MemberId peer, String reason) {
         if (rejected.size() < MAX_REJECTED && rejected.add(peer.value())) {
             LOG.atWarn()
                     .addKeyValue("local-member-id", self.toString())
                     .addKeyValue("remote-peer-id", peer.toString())
-                    .addKeyValue("error", MemberLostException.withInstructions(finding))
+                    .addKeyValue("error", MemberLostException.withInstructions(reason))
                     .log("rejected peer with lost or foreign data");
         }
-        return refusal(finding);
+        return rejection(reason);
     }
 
-    private static PeerException refusal(String reason) {
+    private static PeerException rejection(String reason) {
         return new PeerException(PeerException.Reason.REFUSED, reason, null);
     }
 }

@@ -84,7 +84,7 @@ public final class MemberInitializer {
                     var _ = writeInitialState(ownership, null, 0);
                 }
                 DataDirectory.writeFormat(root, identity);
-                Files.delete(root.resolve(DataDirectory.FOUNDING));
+                Files.delete(root.resolve(DataDirectory.BOOTSTRAP_MARKER));
             }
         } catch (IOException e) {
             throw UnusableFilesException.of(root, e);
@@ -92,13 +92,13 @@ public final class MemberInitializer {
     }
 
     private void beginBootstrap() throws IOException, UnusableFilesException {
-        Set<String> names = DataDirectory.namesBesideLog(root, logDirectory);
+        Set<String> names = DataDirectory.listExceptLog(root, logDirectory);
         if (names.contains(DataDirectory.FORMAT_FILE)) {
             throw new UnusableFilesException("the data directory " + root + " is already initialized");
         }
-        if (!names.contains(DataDirectory.FOUNDING)) {
-            DataDirectory.refuseForeign(root, names);
-            OwnerOnlyFiles.createFile(root.resolve(DataDirectory.FOUNDING));
+        if (!names.contains(DataDirectory.BOOTSTRAP_MARKER)) {
+            DataDirectory.rejectForeignFiles(root, names);
+            OwnerOnlyFiles.createFile(root.resolve(DataDirectory.BOOTSTRAP_MARKER));
             DataDirectory.sync(root);
             return;
         }
@@ -137,7 +137,7 @@ public final class MemberInitializer {
             try (Ownership ownership = Ownership.acquire(root, logDirectory, identity)) {
                 ownsLog = true;
                 restored = writeInitialState(ownership, backup, revisionBump);
-                PeerLedger.createRestored(FileSystem.real(), root);
+                PeerIdentities.createRestored(FileSystem.real(), root);
             }
             DataDirectory.writeFormat(root, identity);
             needsCleanup = false;
@@ -154,9 +154,9 @@ public final class MemberInitializer {
 
     private void requireEmpty() throws UnusableFilesException {
         String message = "data-dir \"" + root + "\" not empty or could not be read";
-        Set<String> allowed = Set.of(DataDirectory.FILE_SYSTEMS_OWN, DataDirectory.LOCK);
+        Set<String> allowed = Set.of(DataDirectory.LOST_AND_FOUND, DataDirectory.LOCK);
         try {
-            if (Files.exists(root) && !allowed.containsAll(DataDirectory.namesBesideLog(root, logDirectory))) {
+            if (Files.exists(root) && !allowed.containsAll(DataDirectory.listExceptLog(root, logDirectory))) {
                 throw new UnusableFilesException(message);
             }
         } catch (IOException e) {
@@ -167,7 +167,7 @@ public final class MemberInitializer {
     /** Writes the store, the log and a Raft snapshot. Their content is the same on all initial members. */
     private Restored writeInitialState(Ownership ownership, @Nullable StoreRestore backup, long revisionBump)
             throws IOException {
-        ownership.record(FileSystem.real());
+        ownership.writeOwnerFiles(FileSystem.real());
         try (ExecutorService syncExecutor = Executors.newSingleThreadExecutor(
                 Thread.ofPlatform().daemon().name("nightjar-restore").factory())) {
             SegmentLog.Options options = new SegmentLog.Options(
@@ -249,7 +249,7 @@ public final class MemberInitializer {
         }
         try (Stream<Path> paths = Files.walk(directory)) {
             for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
-                if (!path.equals(directory) && !path.endsWith(DataDirectory.FILE_SYSTEMS_OWN)) {
+                if (!path.equals(directory) && !path.endsWith(DataDirectory.LOST_AND_FOUND)) {
                     Files.delete(path);
                 }
             }

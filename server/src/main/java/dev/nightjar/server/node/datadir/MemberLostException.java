@@ -12,22 +12,22 @@ import org.jspecify.annotations.Nullable;
 public final class MemberLostException extends Exception {
     private static final long serialVersionUID = 1;
 
-    private static final String INSTRUCTIONS = ". A member that lost data must not vote under its old ID. Remove it"
+    private static final String REMEDY = ". A member that lost data must not vote under its old ID. Remove it"
             + " from the cluster (member remove), empty its data directory and --wal-dir, add it again (member add)"
             + " and start it with --initial-cluster-state=existing. If the cluster has no quorum without it, restore a"
             + " snapshot or start an intact member with --force-new-cluster";
 
-    public MemberLostException(String finding, @Nullable Throwable cause) {
-        super(withInstructions(finding), cause);
+    MemberLostException(String reason, @Nullable Throwable cause) {
+        super(withInstructions(reason), cause);
     }
 
     /** Appends the remedy to the description of a data loss. */
-    public static String withInstructions(String finding) {
-        return finding + INSTRUCTIONS;
+    public static String withInstructions(String reason) {
+        return reason + REMEDY;
     }
 
     /** Wraps a failure of the log if it means that data was lost; returns any other failure unchanged. */
-    public static Throwable explain(Throwable failure) {
+    public static Throwable wrapIfDataLoss(Throwable failure) {
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             if (cause instanceof LostStateException || cause instanceof LogCorruptException) {
                 return new MemberLostException(String.valueOf(failure.getMessage()), failure);

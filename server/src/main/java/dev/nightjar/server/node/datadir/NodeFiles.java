@@ -43,7 +43,7 @@ public final class NodeFiles implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeFiles.class);
 
     /** A system property that lets tests of whole server processes use small segments. Not a supported setting. */
-    private static final String SEGMENT_BYTES = "nightjar.test.segment-bytes";
+    private static final String SEGMENT_BYTES_PROPERTY = "nightjar.test.segment-bytes";
 
     private final DataDirectory directory;
     private final MemberDisk disk;
@@ -51,7 +51,7 @@ public final class NodeFiles implements AutoCloseable {
     private final LogLoader log;
     private final LeaseTable leases = new LeaseTable();
     private final MvccStore store;
-    private @Nullable PeerLedger ledger;
+    private @Nullable PeerIdentities peerIdentities;
 
     private NodeFiles(
             DataDirectory directory,
@@ -96,7 +96,7 @@ public final class NodeFiles implements AutoCloseable {
             return files;
         } catch (IOException | RuntimeException e) {
             throw new UnusableFilesException(
-                    "cannot open the store: " + Corruption.describe(MemberLostException.explain(e)), e);
+                    "cannot open the store: " + Corruption.describe(MemberLostException.wrapIfDataLoss(e)), e);
         } finally {
             if (files == null) {
                 close(directory);
@@ -109,7 +109,7 @@ public final class NodeFiles implements AutoCloseable {
         SegmentLog segments = SegmentLog.open(new SegmentLog.Options(
                 disk.store(reserve::reclaimSpace),
                 directory.store(),
-                Long.getLong(SEGMENT_BYTES, SegmentLog.SEGMENT_BYTES),
+                Long.getLong(SEGMENT_BYTES_PROPERTY, SegmentLog.SEGMENT_BYTES),
                 ThreadLocalRandom.current().nextLong(),
                 syncExecutor));
         long checkedNanos = System.nanoTime();
@@ -154,8 +154,8 @@ public final class NodeFiles implements AutoCloseable {
             throws UnusableFilesException {
         try {
             requireLogUpToStore();
-            directory.ownership().record(disk.log(reserve::reclaimSpace));
-            ledger = PeerLedger.open(
+            directory.ownership().writeOwnerFiles(disk.log(reserve::reclaimSpace));
+            peerIdentities = PeerIdentities.open(
                     disk.log(_ -> false),
                     directory.root(),
                     directory.ownership().incarnation(),
@@ -174,7 +174,7 @@ public final class NodeFiles implements AutoCloseable {
             }
         } catch (IOException e) {
             throw new UnusableFilesException(
-                    "cannot open the log: " + Corruption.describe(MemberLostException.explain(e)), e);
+                    "cannot open the log: " + Corruption.describe(MemberLostException.wrapIfDataLoss(e)), e);
         }
     }
 
@@ -183,9 +183,9 @@ public final class NodeFiles implements AutoCloseable {
                 && (store.appliedIndex() > RaftFiles.BOOTSTRAP_INDEX || log.end() > RaftFiles.BOOTSTRAP_INDEX);
     }
 
-    /** Returns the peer ledger, which {@link #startLog} opens before it applies any entry. */
-    public PeerLedger ledger() {
-        return Objects.requireNonNull(ledger);
+    /** Returns the {@code peers} file, which {@link #startLog} opens before it applies any entry. */
+    public PeerIdentities peerIdentities() {
+        return Objects.requireNonNull(peerIdentities);
     }
 
     /** A removed member may still start while the Raft configuration needs its vote. */
@@ -215,12 +215,14 @@ public final class NodeFiles implements AutoCloseable {
      * Rejects a log whose configuration shares no member with the registry. Neither needs to include this member: a new
      * member first receives the entries that precede its addition, and may restart after any of them.
      */
-    private void requireSameCluster(Members named, MemberRegistry registry) throws IOException {
-        Set<Long> known = new HashSet<>(registry.removed().keySet());
-        registry.all().forEach(member -> known.add(member.getID()));
-        List<MemberId> all = Stream.concat(named.voters().stream(), named.learners().stream())
+    private void requireSameCluster(Members configuration, MemberRegistry registry) throws IOException {
+        Set<Long> registered = new HashSet<>(registry.removed().keySet());
+        registry.all().forEach(member -> registered.add(member.getID()));
+        List<MemberId> members = Stream.concat(configuration.voters().stream(), configuration.learners().stream())
                 .toList();
-        if (!known.isEmpty() && !all.isEmpty() && all.stream().noneMatch(member -> known.contains(member.value()))) {
+        if (!registered.isEmpty()
+                && !members.isEmpty()
+                && members.stream().noneMatch(member -> registered.contains(member.value()))) {
             throw new IOException("the log in " + directory.wal() + " belongs to a different cluster than the store in "
                     + directory.store());
         }
@@ -233,8 +235,8 @@ public final class NodeFiles implements AutoCloseable {
     @Override
     public void close() {
         log.close();
-        if (ledger != null) {
-            ledger.close();
+        if (peerIdentities != null) {
+            peerIdentities.close();
         }
         try {
             store.close();

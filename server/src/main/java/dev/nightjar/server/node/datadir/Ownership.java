@@ -26,9 +26,9 @@ import org.jspecify.annotations.Nullable;
  * {@link OwnerFile}, so the log may be stored anywhere. The data directory's own file is written last: once it exists,
  * a missing log or snapshot directory means data loss. A missing store is rebuilt from those two. Not thread-safe.
  */
-public final class Ownership implements Closeable {
-    private static final Set<String> NOT_CONTENT =
-            Set.of(DataDirectory.FILE_SYSTEMS_OWN, DataDirectory.LOCK, OwnerFile.NAME);
+final class Ownership implements Closeable {
+    private static final Set<String> METADATA_NAMES =
+            Set.of(DataDirectory.LOST_AND_FOUND, DataDirectory.LOCK, OwnerFile.NAME);
 
     private final Path root;
     private final Path wal;
@@ -61,26 +61,26 @@ public final class Ownership implements Closeable {
             throw missingLog(wal, recorded);
         }
         if (recorded != null && OwnerFile.read(snapshots) == null) {
-            throw lost(snapshots + ", which holds the vote and the snapshots, is missing or not this member's");
+            throw dataLoss(snapshots + ", which holds the vote and the snapshots, is missing or not this member's");
         }
         OwnerFile known = recorded == null ? logOwner : recorded;
         long incarnation = known == null ? ThreadLocalRandom.current().nextLong() | 1 : known.incarnation();
         OwnerFile owner = new OwnerFile(identity, incarnation, "");
-        for (Path part : List.of(root, wal, root.resolve(DataDirectory.STORE), snapshots)) {
-            OwnerFile found = OwnerFile.read(part);
+        for (Path directory : List.of(root, wal, root.resolve(DataDirectory.STORE), snapshots)) {
+            OwnerFile found = OwnerFile.read(directory);
             if (found != null && !found.isSameOwner(owner)) {
-                throw lost(part + " belongs to " + found.describe() + ", not to " + owner.describe()
+                throw dataLoss(directory + " belongs to " + found.describe() + ", not to " + owner.describe()
                         + ". Put this member's own files back if they still exist");
             }
         }
         if (logDirectory == null && Files.isSymbolicLink(wal) && hasLog(wal)) {
-            refuseCopiedLink(root, wal, logOwner);
+            rejectCopiedLink(root, wal, logOwner);
         }
         return new Ownership(root, wal, owner, lock(wal));
     }
 
     /** Earlier versions linked {@code wal} to {@code --wal-dir}, and a copy of the data directory includes the link. */
-    private static void refuseCopiedLink(Path root, Path link, @Nullable OwnerFile logOwner)
+    private static void rejectCopiedLink(Path root, Path link, @Nullable OwnerFile logOwner)
             throws IOException, UnusableFilesException {
         if (logOwner == null) {
             throw new UnusableFilesException(link + " is a link to a log whose owner is not recorded. If this is the"
@@ -102,12 +102,12 @@ public final class Ownership implements Closeable {
 
     private static UnusableFilesException missingLog(Path wal, @Nullable OwnerFile recorded) {
         String previous = recorded == null ? "" : " It was last in " + recorded.location() + ".";
-        return lost("the log in " + wal + " is missing." + previous + " If the log is stored elsewhere, name its"
+        return dataLoss("the log in " + wal + " is missing." + previous + " If the log is stored elsewhere, name its"
                 + " directory with --wal-dir; a copy of a data directory needs its own copy of the log");
     }
 
-    private static UnusableFilesException lost(String finding) {
-        return new UnusableFilesException(MemberLostException.withInstructions(finding));
+    private static UnusableFilesException dataLoss(String reason) {
+        return new UnusableFilesException(MemberLostException.withInstructions(reason));
     }
 
     /** Rejects a {@code --wal-dir} that a new member cannot use. */
@@ -119,11 +119,11 @@ public final class Ownership implements Closeable {
             throw new UnusableFilesException("--wal-dir must not be the data directory itself");
         }
         if (!content(logDirectory).isEmpty()) {
-            String finding =
+            String reason =
                     "the directory " + logDirectory + " cannot be used for the log of a new member: it is not empty";
             throw hasLog(logDirectory)
-                    ? lost(finding + ". It holds a log, but " + root + " is not that log's data directory")
-                    : new UnusableFilesException(finding);
+                    ? dataLoss(reason + ". It holds a log, but " + root + " is not that log's data directory")
+                    : new UnusableFilesException(reason);
         }
     }
 
@@ -134,12 +134,12 @@ public final class Ownership implements Closeable {
 
     private static Set<String> content(Path directory) throws IOException {
         Set<String> names = Files.isDirectory(directory) ? DataDirectory.names(directory) : new TreeSet<>();
-        names.removeAll(NOT_CONTENT);
+        names.removeAll(METADATA_NAMES);
         return names;
     }
 
     /** Writes the owner files that are missing or outdated. Call it after all checks, before the log is changed. */
-    void record(FileSystem disk) throws IOException {
+    void writeOwnerFiles(FileSystem disk) throws IOException {
         owner.withLocation(root).write(disk, wal);
         owner.write(disk, root.resolve(DataDirectory.STORE));
         owner.write(disk, root.resolve(DataDirectory.SNAP));
@@ -173,8 +173,8 @@ public final class Ownership implements Closeable {
      * @param location in the data directory, the last path of the log; in the log directory, the last path of the data
      *     directory; otherwise empty. Not part of the identity
      */
-    public record OwnerFile(Identity identity, long incarnation, String location) {
-        public static final String NAME = "owner";
+    record OwnerFile(Identity identity, long incarnation, String location) {
+        static final String NAME = "owner";
 
         private static final int FIXED_BYTES = 3 * Long.BYTES;
 

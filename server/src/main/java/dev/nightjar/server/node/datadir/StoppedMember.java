@@ -44,7 +44,7 @@ public final class StoppedMember implements AutoCloseable {
             if (!Files.isDirectory(root)) {
                 throw new UnusableFilesException("there is no data directory " + root);
             }
-            DataDirectory.refuseForeign(root, DataDirectory.names(root));
+            DataDirectory.rejectForeignFiles(root, DataDirectory.names(root));
             if (!Files.exists(root.resolve(DataDirectory.FORMAT_FILE))) {
                 throw new UnusableFilesException("no server has ever written to the data directory " + root);
             }

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.server.node.membership;
 
-import static dev.nightjar.server.node.membership.MembershipKeeper.RETRY;
-import static dev.nightjar.server.node.membership.MembershipKeeper.UNKNOWN_OUTCOME;
+import static dev.nightjar.server.node.membership.MembershipReconciler.RETRY;
+import static dev.nightjar.server.node.membership.MembershipReconciler.UNKNOWN_OUTCOME;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.common.TaskRunner;
@@ -16,7 +16,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.cluster.MemberRegistry;
-import dev.nightjar.server.node.membership.MembershipKeeper.VoterChange;
+import dev.nightjar.server.node.membership.MembershipReconciler.VoterChange;
 import dev.nightjar.server.node.proposal.Proposer;
 import dev.nightjar.server.peer.PeerException;
 import dev.nightjar.server.peer.PeerNetwork;
@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Executes clients' membership changes, each on its own thread. Removals and promotions go to the leader's
- * {@link MembershipKeeper} and are retried if the leader changes; additions and updates change only the registry. A
+ * {@link MembershipReconciler} and are retried if the leader changes; additions and updates change only the registry. A
  * change is acknowledged once the reachable members have applied it. Thread-safe.
  */
 public final class MembershipRequests {
@@ -48,10 +48,10 @@ public final class MembershipRequests {
     private final PeerNetwork network;
     private final PeerQueries queries;
     private final TaskRunner tasks;
-    private final MembershipKeeper keeper;
+    private final MembershipReconciler reconciler;
     private final Duration electionTimeout;
     private final Duration timeout;
-    private final Semaphore capacity = new Semaphore(MAX_REQUESTS);
+    private final Semaphore permits = new Semaphore(MAX_REQUESTS);
     private volatile boolean closed;
 
     /** Creates the handler and starts to serve the requests of other members. */
@@ -61,7 +61,7 @@ public final class MembershipRequests {
             MemberRegistry registry,
             PeerNetwork network,
             PeerQueries queries,
-            MembershipKeeper keeper,
+            MembershipReconciler reconciler,
             TaskRunner tasks,
             Proposer.Timeouts timeouts) {
         this.self = self;
@@ -69,7 +69,7 @@ public final class MembershipRequests {
         this.registry = registry;
         this.network = network;
         this.queries = queries;
-        this.keeper = keeper;
+        this.reconciler = reconciler;
         this.tasks = tasks;
         this.electionTimeout = timeouts.election();
         this.timeout = timeouts.request();
@@ -77,52 +77,52 @@ public final class MembershipRequests {
         queries.serve(
                 PeerQueries.Topic.VOTER_CHANGE,
                 (_, request) -> CompletableFuture.completedFuture(request)
-                        .thenCompose(bytes -> keeper.change(VoterChange.decode(bytes), timeout))
+                        .thenCompose(bytes -> reconciler.change(VoterChange.decode(bytes), timeout))
                         .thenApply(VoterChange::encodeResult));
         queries.serve(
                 PeerQueries.Topic.READ_BARRIER,
-                (_, _) -> consensus.readBarrier(timeout).handle((_, failure) -> flag(failure == null)));
+                (_, _) -> consensus.readBarrier(timeout).handle((_, failure) -> encodeBoolean(failure == null)));
         queries.serve(
                 PeerQueries.Topic.LEARNER,
                 (_, request) -> CompletableFuture.completedFuture(request)
-                        .thenApply(bytes -> flag(keeper.isInSync(new MemberId(bytes.getLong())))));
+                        .thenApply(bytes -> encodeBoolean(reconciler.isInSync(new MemberId(bytes.getLong())))));
     }
 
-    private static ByteBuffer flag(boolean value) {
+    private static ByteBuffer encodeBoolean(boolean value) {
         return ByteBuffer.wrap(new byte[] {(byte) (value ? 1 : 0)});
     }
 
     /** Completes with {@link Result.MembersChanged} or {@link Result.Failed}. */
     public CompletableFuture<Result> submit(MemberChange change) {
-        if (!capacity.tryAcquire()) {
+        if (!permits.tryAcquire()) {
             return CompletableFuture.completedFuture(new Result.Failed(ApiError.TOO_MANY_REQUESTS));
         }
-        return CompletableFuture.supplyAsync(() -> run(change), tasks).whenComplete((_, _) -> capacity.release());
+        return CompletableFuture.supplyAsync(() -> run(change), tasks).whenComplete((_, _) -> permits.release());
     }
 
     private Result run(MemberChange change) {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
         MemberId member = new MemberId(change.member().getID());
         boolean promote = change.kind() == MemberChange.Kind.PROMOTE;
         Result result = promote || change.kind() == MemberChange.Kind.REMOVE
-                ? sendToLeader(new VoterChange(member, promote, false), deadline)
-                : keeper.updateRegistry(change);
+                ? sendToLeader(new VoterChange(member, promote, false), deadlineNanos)
+                : reconciler.updateRegistry(change);
         if (result instanceof Result.MembersChanged changed) {
             awaitApplied(changed.members());
             // Wait for the promoted member, which rejects clients until it has applied its promotion.
-            while (promote && !applied(member).join()) {
-                if (!awaitRetry(deadline)) {
-                    return expired();
+            while (promote && !passBarrier(member).join()) {
+                if (!awaitRetry(deadlineNanos)) {
+                    return timeoutResult();
                 }
             }
         }
         return result;
     }
 
-    private Result sendToLeader(VoterChange first, long deadline) {
+    private Result sendToLeader(VoterChange first, long deadlineNanos) {
         VoterChange change = first;
         do {
-            Result result = attempt(change, deadline);
+            Result result = attempt(change, deadlineNanos);
             if (result.equals(UNKNOWN_OUTCOME)) {
                 change = new VoterChange(change.member(), change.promote(), true);
             } else if (!result.equals(RETRY)) {
@@ -135,23 +135,24 @@ public final class MembershipRequests {
                                 .toList())
                         : new Result.Failed(ApiError.STOPPED);
             }
-        } while (awaitRetry(deadline));
+        } while (awaitRetry(deadlineNanos));
         boolean leaderless = !closed && !change.repeated() && consensus.status().leader() == null;
-        return change.promote() && leaderless ? new Result.Failed(ApiError.NO_LEADER) : expired();
+        return change.promote() && leaderless ? new Result.Failed(ApiError.NO_LEADER) : timeoutResult();
     }
 
-    /** Sends a change to the current leader once; returns a result of {@link MembershipKeeper#change}. */
-    private Result attempt(VoterChange change, long deadline) {
+    /** Sends a change to the current leader once; returns a result of {@link MembershipReconciler#change}. */
+    private Result attempt(VoterChange change, long deadlineNanos) {
         ConsensusStatus status = consensus.status();
         MemberId leader = status.leader();
         if (leader == null) {
             return RETRY;
         }
         CompletableFuture<Result> response = status.leading()
-                ? keeper.change(change, timeout)
+                ? reconciler.change(change, timeout)
                 : queries.ask(leader, PeerQueries.Topic.VOTER_CHANGE, change.encode(), timeout)
-                        .handle((bytes, failure) -> bytes == null ? failed(failure) : VoterChange.decodeResult(bytes));
-        while (!response.isDone() && !closed && System.nanoTime() - deadline < 0 && !isReplaced(leader)) {
+                        .handle((bytes, failure) ->
+                                bytes == null ? failureResult(failure) : VoterChange.decodeResult(bytes));
+        while (!response.isDone() && !closed && System.nanoTime() - deadlineNanos < 0 && !isReplaced(leader)) {
             var _ = tasks.orTimeout(response.copy(), Duration.ofMillis(RETRY_MILLIS))
                     .exceptionally(_ -> UNKNOWN_OUTCOME)
                     .join();
@@ -164,7 +165,7 @@ public final class MembershipRequests {
         return current != null && !current.equals(leader);
     }
 
-    private static Result failed(@Nullable Throwable failure) {
+    private static Result failureResult(@Nullable Throwable failure) {
         return reasonOf(failure) == PeerException.Reason.UNREACHABLE ? RETRY : UNKNOWN_OUTCOME;
     }
 
@@ -180,7 +181,7 @@ public final class MembershipRequests {
     private void awaitApplied(List<Member> members) {
         CompletableFuture<?>[] barriers = members.stream()
                 .filter(member -> !member.getName().isEmpty())
-                .map(member -> applied(new MemberId(member.getID())))
+                .map(member -> passBarrier(new MemberId(member.getID())))
                 .toArray(CompletableFuture<?>[]::new);
         var _ = tasks.orTimeout(CompletableFuture.allOf(barriers), electionTimeout)
                 .handle((_, _) -> true)
@@ -191,7 +192,7 @@ public final class MembershipRequests {
      * Completes with whether a member has passed a read barrier. A member that rejects the query is stopping or too old
      * to support it, and counts as passed.
      */
-    private CompletableFuture<Boolean> applied(MemberId member) {
+    private CompletableFuture<Boolean> passBarrier(MemberId member) {
         return member.equals(self)
                 ? consensus.readBarrier(timeout).handle((_, failure) -> failure == null)
                 : queries.ask(member, PeerQueries.Topic.READ_BARRIER, ByteBuffer.allocate(0), timeout)
@@ -200,12 +201,12 @@ public final class MembershipRequests {
                                 : response.get() == 1);
     }
 
-    private boolean awaitRetry(long deadline) {
+    private boolean awaitRetry(long deadlineNanos) {
         LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS));
-        return !closed && System.nanoTime() - deadline < 0;
+        return !closed && System.nanoTime() - deadlineNanos < 0;
     }
 
-    private Result expired() {
+    private Result timeoutResult() {
         return new Result.Failed(closed ? ApiError.STOPPED : ApiError.TIMEOUT);
     }
 

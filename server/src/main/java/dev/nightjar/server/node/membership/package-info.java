@@ -7,7 +7,7 @@
  * which clients see, and JRaft's configuration, which decides who votes.
  *
  * <p>Start at {@link dev.nightjar.server.node.membership.MembershipRequests};
- * {@link dev.nightjar.server.node.membership.MembershipKeeper} keeps the two lists consistent. Depends on
+ * {@link dev.nightjar.server.node.membership.MembershipReconciler} keeps the two lists consistent. Depends on
  * {@code node.proposal} and {@code node.datadir}.
  */
 @org.jspecify.annotations.NullMarked

@@ -34,7 +34,7 @@ public abstract class PendingWrite {
     private final Executor eventLoop;
     private Caller caller = Caller.ANONYMOUS;
     private @Nullable SpaceGuard spaceGuard;
-    private @Nullable Steps tracer;
+    private @Nullable Tracer tracer;
     private long submittedNanos;
     private long applyStartNanos;
     private long applyEndNanos;
@@ -42,8 +42,8 @@ public abstract class PendingWrite {
 
     /** Receives the phases of a traced write. Times are {@link System#nanoTime} values. */
     @FunctionalInterface
-    public interface Steps {
-        void done(String name, long startNanos, long endNanos);
+    public interface Tracer {
+        void onPhase(String name, long startNanos, long endNanos);
     }
 
     /** @param body the serialized request */
@@ -73,15 +73,15 @@ public abstract class PendingWrite {
     }
 
     /** Enables tracing. Must be called before the write is submitted. */
-    public final void trace(Steps tracer) {
+    public final void trace(Tracer tracer) {
         this.tracer = tracer;
     }
 
     /** Reports the commit and apply phases, if the write is traced and was applied. */
     protected final void tellSteps() {
         if (tracer != null && applyEndNanos != 0) {
-            tracer.done("commit", submittedNanos, applyStartNanos);
-            tracer.done("apply", applyStartNanos, applyEndNanos);
+            tracer.onPhase("commit", submittedNanos, applyStartNanos);
+            tracer.onPhase("apply", applyStartNanos, applyEndNanos);
         }
     }
 

@@ -67,7 +67,7 @@ public final class RenewalRouter {
              * @param ttlSeconds the lease's TTL; 0 if the lease does not exist or there is an error
              * @param error null on success
              */
-            void done(long ttlSeconds, @Nullable ApiError error);
+            void onComplete(long ttlSeconds, @Nullable ApiError error);
         }
     }
 
@@ -99,7 +99,7 @@ public final class RenewalRouter {
                 new Batcher((leases, callback) -> proposer.submit(toWrite(leases, eventLoop, callback)), eventLoop);
         return (leaseId, callback) -> direct.renew(leaseId, (ttlSeconds, error) -> {
             if (error == null) {
-                callback.done(ttlSeconds, null);
+                callback.onComplete(ttlSeconds, null);
             } else {
                 fallback.renew(leaseId, callback);
             }
@@ -207,7 +207,7 @@ public final class RenewalRouter {
             for (int i = 0; i < batch.size(); i++) {
                 try {
                     long ttlSeconds = error == null ? ((Result.Renewed) result).ttlSeconds()[i] : 0;
-                    batch.get(i).callback().done(ttlSeconds, error);
+                    batch.get(i).callback().onComplete(ttlSeconds, error);
                 } catch (RuntimeException e) {
                     LOG.atError().setCause(e).log("failed to respond to a lease renewal");
                 }

@@ -25,10 +25,10 @@ final class DataDirectoryTest {
         return temporary.resolve("data");
     }
 
-    private void refused(String... words) {
+    private void assertRejected(String... fragments) {
         assertThatThrownBy(() -> DataDirectory.open(root(), null, FIRST))
                 .isInstanceOf(UnusableFilesException.class)
-                .hasMessageContainingAll(words);
+                .hasMessageContainingAll(fragments);
     }
 
     @Test
@@ -46,7 +46,7 @@ final class DataDirectoryTest {
     void locked_directory_is_rejected_until_it_is_closed() throws Exception {
         try (DataDirectory used = DataDirectory.open(root(), null, FIRST)) {
             assertThat(used.wal()).isEqualTo(root().resolve("wal"));
-            refused("is used by another server in this process");
+            assertRejected("is used by another server in this process");
         }
         DataDirectory.open(root(), null, FIRST).close();
     }
@@ -55,7 +55,7 @@ final class DataDirectoryTest {
     void foreign_files_are_reported_and_left_unchanged() throws IOException {
         Files.createDirectory(root());
         Files.writeString(root().resolve("thesis.txt"), "years of work");
-        refused("is not empty and not Nightjar's", "thesis.txt");
+        assertRejected("is not empty and not Nightjar's", "thesis.txt");
         try (var names = Files.list(root())) {
             assertThat(names).hasSize(1);
         }
@@ -64,7 +64,7 @@ final class DataDirectoryTest {
     @Test
     void interrupted_restore_is_recognized() throws IOException {
         Files.createDirectories(root().resolve("store"));
-        refused("is incomplete: a restore into it was interrupted", "Remove it");
+        assertRejected("is incomplete: a restore into it was interrupted", "Remove it");
     }
 
     @Test
@@ -73,13 +73,13 @@ final class DataDirectoryTest {
         for (int i = 10; i < 30; i++) {
             Files.createFile(root().resolve("page" + i));
         }
-        refused("it holds page10, page11, page12, page13, page14 and 15 more");
+        assertRejected("it holds page10, page11, page12, page13, page14 and 15 more");
     }
 
     @Test
     void etcd_data_directory_is_recognized() throws IOException {
         Files.createDirectories(root().resolve("member"));
-        refused("belongs to an etcd server", "nightjar snapshot restore " + root().resolve("member/snap/db"));
+        assertRejected("belongs to an etcd server", "nightjar snapshot restore " + root().resolve("member/snap/db"));
     }
 
     @Test
@@ -93,7 +93,7 @@ final class DataDirectoryTest {
         DataDirectory.open(root(), null, FIRST).close();
         String text = Files.readString(root().resolve("format"));
         Files.writeString(root().resolve("format"), text.replace("nightjar 1", "nightjar 2"));
-        refused("has format 2; this version reads format 1 only");
+        assertRejected("has format 2; this version reads format 1 only");
         Files.writeString(root().resolve("format"), text);
         DataDirectory.open(root(), null, FIRST).close();
     }
@@ -111,6 +111,6 @@ final class DataDirectoryTest {
     @Test
     void regular_file_in_place_of_the_directory_is_rejected() throws IOException {
         Files.createFile(root());
-        refused("cannot use the data directory", root().toString());
+        assertRejected("cannot use the data directory", root().toString());
     }
 }

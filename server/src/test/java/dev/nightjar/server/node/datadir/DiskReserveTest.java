@@ -18,12 +18,12 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(300)
 class DiskReserveTest {
     private final IOException full = new IOException("a/file: write: No space left on device");
-    private static final long PLENTY = 1L << 40;
+    private static final long LARGE_DISK_BYTES = 1L << 40;
 
     @TempDir
     Path directory;
 
-    private long usable = PLENTY;
+    private long usableBytes = LARGE_DISK_BYTES;
     private DiskReserve reserve;
 
     @BeforeEach
@@ -32,10 +32,10 @@ class DiskReserveTest {
     }
 
     private DiskReserve open() throws IOException {
-        return new DiskReserve(directory.resolve("reserve"), () -> usable, () -> Long.MAX_VALUE);
+        return new DiskReserve(directory.resolve("reserve"), () -> usableBytes, () -> Long.MAX_VALUE);
     }
 
-    private long held() throws IOException {
+    private long reservedBytes() throws IOException {
         return Files.size(directory.resolve("reserve"));
     }
 
@@ -52,9 +52,9 @@ class DiskReserveTest {
     @Test
     void reserve_grows_and_shrinks_with_the_space_needed_for_merges() throws IOException {
         reserve.refill(1 << 20);
-        assertThat(held()).isEqualTo(DiskReserve.BASE_BYTES + (1 << 20));
+        assertThat(reservedBytes()).isEqualTo(DiskReserve.BASE_BYTES + (1 << 20));
         reserve.refill(0);
-        assertThat(held()).isEqualTo(DiskReserve.BASE_BYTES);
+        assertThat(reservedBytes()).isEqualTo(DiskReserve.BASE_BYTES);
         assertThat(reserve.isInUse()).isFalse();
         assertThat(rejects(write(CommandType.PUT))).isFalse();
     }
@@ -65,7 +65,7 @@ class DiskReserveTest {
         assertThat(reserve.reclaimSpace(new IOException("Input/output error"))).isFalse();
         assertThat(reserve.lend(new IOException("Input/output error"))).isFalse();
         assertThat(reserve.isInUse()).isFalse();
-        usable = 0;
+        usableBytes = 0;
         assertThat(reserve.reclaimSpace(new IOException("a localized message"))).isTrue();
     }
 
@@ -76,7 +76,7 @@ class DiskReserveTest {
         Write txn = write(CommandType.TXN);
         Write delete = write(CommandType.DELETE_RANGE);
         assertThat(reserve.reclaimSpace(full)).isTrue();
-        assertThat(held()).isEqualTo(DiskReserve.BASE_BYTES - DiskReserve.STEP_BYTES);
+        assertThat(reservedBytes()).isEqualTo(DiskReserve.BASE_BYTES - DiskReserve.STEP_BYTES);
         assertThat(reserve.isInUse()).isTrue();
         assertThat(rejects(put)).isTrue();
         assertThat(rejects(txn)).isTrue();
@@ -91,7 +91,7 @@ class DiskReserveTest {
         reserve.refill(0);
         assertThat(reserve.reclaimSpace(full)).isTrue();
         assertThat(reserve.lend(full)).isTrue();
-        assertThat(held()).isEqualTo(DiskReserve.LOW_BYTES);
+        assertThat(reservedBytes()).isEqualTo(DiskReserve.LOW_BYTES);
         assertThat(rejects(write(CommandType.DELETE_RANGE))).isFalse();
         assertThat(reserve.reclaimSpace(full)).isTrue();
         assertThat(rejects(write(CommandType.DELETE_RANGE))).isTrue();
@@ -120,21 +120,21 @@ class DiskReserveTest {
         reserve.refill(0);
         assertThat(reserve.reclaimSpace(full)).isTrue();
         assertThat(reserve.lend(full)).isTrue();
-        usable = DiskReserve.HEADROOM_BYTES + 1000;
+        usableBytes = DiskReserve.HEADROOM_BYTES + 1000;
         reserve.refill(0);
-        assertThat(held()).isEqualTo(DiskReserve.LOW_BYTES + 1000);
+        assertThat(reservedBytes()).isEqualTo(DiskReserve.LOW_BYTES + 1000);
         assertThat(reserve.isInUse()).isTrue();
         assertThat(open().isInUse()).as("after a restart").isTrue();
-        usable = DiskReserve.BASE_BYTES - held() + DiskReserve.MARGIN_BYTES;
+        usableBytes = DiskReserve.BASE_BYTES - reservedBytes() + DiskReserve.MARGIN_BYTES;
         reserve.refill(0);
-        assertThat(held()).isEqualTo(DiskReserve.BASE_BYTES);
+        assertThat(reservedBytes()).isEqualTo(DiskReserve.BASE_BYTES);
         reserve.refill(0);
         assertThat(reserve.isInUse()).isFalse();
     }
 
     @Test
     void reserve_is_in_use_after_a_start_on_a_full_disk() throws IOException {
-        usable = DiskReserve.BASE_BYTES;
+        usableBytes = DiskReserve.BASE_BYTES;
         assertThat(open().isInUse()).isTrue();
     }
 }

@@ -41,14 +41,14 @@ final class IdentityCheckTest {
     @TempDir
     Path directory;
 
-    private final List<PeerLedger> ledgers = new ArrayList<>();
+    private final List<PeerIdentities> opened = new ArrayList<>();
     private final Map<MemberId, MemberId> leaders = new HashMap<>();
     private MvccStore store;
     private MemberRegistry registry;
 
     private record Peer(MemberId id, IdentityCheck check, CompletableFuture<Throwable> stopped) {
         Peer joined() {
-            check.join().join();
+            check.markJoined().join();
             return this;
         }
     }
@@ -64,17 +64,18 @@ final class IdentityCheckTest {
 
     @AfterEach
     void close() throws IOException {
-        ledgers.forEach(PeerLedger::close);
+        opened.forEach(PeerIdentities::close);
         store.close();
     }
 
     /** Starts a member on the data directory with the given name. */
     private Peer start(MemberId id, String name, boolean upgraded) throws IOException {
-        PeerLedger ledger = PeerLedger.open(
+        PeerIdentities identities = PeerIdentities.open(
                 FileSystem.real(), Files.createDirectories(directory.resolve(name)), name.hashCode(), upgraded);
-        ledgers.add(ledger);
+        opened.add(identities);
         CompletableFuture<Throwable> stopped = new CompletableFuture<>();
-        return new Peer(id, new IdentityCheck(id, ledger, registry, () -> leaders.get(id), stopped::complete), stopped);
+        return new Peer(
+                id, new IdentityCheck(id, identities, registry, () -> leaders.get(id), stopped::complete), stopped);
     }
 
     private Peer start(MemberId id, String name) throws IOException {
@@ -82,7 +83,7 @@ final class IdentityCheckTest {
     }
 
     private Peer restore(MemberId id, String name) throws IOException {
-        PeerLedger.createRestored(FileSystem.real(), Files.createDirectories(directory.resolve(name)));
+        PeerIdentities.createRestored(FileSystem.real(), Files.createDirectories(directory.resolve(name)));
         return start(id, name);
     }
 
@@ -91,7 +92,7 @@ final class IdentityCheckTest {
         from.check.verify(to.id, to.check.hello(), true).join();
     }
 
-    private static void assertBothRefuse(Peer one, Peer other) {
+    private static void assertBothReject(Peer one, Peer other) {
         assertThatThrownBy(() ->
                         one.check.verify(other.id, other.check.hello(), false).join())
                 .isInstanceOf(PeerException.class);
@@ -100,8 +101,8 @@ final class IdentityCheckTest {
                 .isInstanceOf(PeerException.class);
     }
 
-    private static void assertStops(Peer member, String finding) {
-        assertThat(member.stopped.join()).hasMessageContainingAll(finding, "member remove", "member add");
+    private static void assertStops(Peer member, String reason) {
+        assertThat(member.stopped.join()).hasMessageContainingAll(reason, "member remove", "member add");
     }
 
     @Test
@@ -111,7 +112,7 @@ final class IdentityCheckTest {
         dial(start(C, "c"), a);
         Peer wiped = start(B, "wiped");
 
-        assertBothRefuse(start(C, "c"), wiped);
+        assertBothReject(start(C, "c"), wiped);
 
         assertStops(wiped, "has already been bootstrapped");
         dial(start(B, "b"), start(C, "c"));
@@ -124,7 +125,7 @@ final class IdentityCheckTest {
         Peer upgraded = start(C, "c", true);
         Peer wiped = start(B, "wiped");
 
-        assertBothRefuse(upgraded, wiped);
+        assertBothReject(upgraded, wiped);
 
         assertStops(wiped, "has already been bootstrapped");
         dial(start(B, "b", true), upgraded);
@@ -146,7 +147,7 @@ final class IdentityCheckTest {
     void an_outdated_copy_is_detected_however_often_it_restarts() throws Exception {
         Peer a = start(A, "a");
         dial(a, start(B, "b"));
-        Path file = directory.resolve("b").resolve(PeerLedger.NAME);
+        Path file = directory.resolve("b").resolve(PeerIdentities.NAME);
         byte[] backup = Files.readAllBytes(file);
         dial(a, start(B, "b"));
         Files.write(file, backup);
@@ -173,16 +174,16 @@ final class IdentityCheckTest {
     @ValueSource(booleans = {false, true})
     void forked_history_stops_the_member_without_a_leader_of_its_own(boolean followsOtherBranch) throws Exception {
         Peer a = start(A, "a");
-        ledgers.getLast().termStarted(new PeerHello.TermStart(2, 3, 111));
+        opened.getLast().onTermStarted(new PeerIdentities.TermStart(2, 3, 111));
         Peer c = start(C, "c");
-        ledgers.getLast().termStarted(new PeerHello.TermStart(2, 3, 222));
-        assertBothRefuse(a, c);
+        opened.getLast().onTermStarted(new PeerIdentities.TermStart(2, 3, 222));
+        assertBothReject(a, c);
         leaders.put(C, C);
         if (followsOtherBranch) {
             leaders.put(A, C);
         }
 
-        assertBothRefuse(a, c);
+        assertBothReject(a, c);
 
         assertStops(a, "different histories");
         dial(start(B, "b"), c);
@@ -196,9 +197,9 @@ final class IdentityCheckTest {
         dial(c, a);
         Peer restored = restore(B, "restored");
 
-        assertBothRefuse(a, restored);
+        assertBothReject(a, restored);
         dial(restored, restore(C, "restored too"));
-        assertBothRefuse(c, restored);
+        assertBothReject(c, restored);
 
         assertStops(restored, "has already been bootstrapped");
     }

@@ -42,7 +42,7 @@ final class MemberInitializerTest {
         return directory.resolve("data");
     }
 
-    private void requireServing(@Nullable Path log) throws Exception {
+    private void assertStarts(@Nullable Path log) throws Exception {
         try (EventLoops loops = EventLoops.create(1);
                 Node node = Node.start(
                         new NodeSettings(
@@ -72,8 +72,8 @@ final class MemberInitializerTest {
     void bootstrapped_member_has_the_member_list_before_the_first_election() throws Exception {
         new MemberInitializer(root(), null, SELF, MEMBERS).bootstrap();
 
-        assertThat(root().resolve(DataDirectory.FOUNDING)).doesNotExist();
-        requireServing(null);
+        assertThat(root().resolve(DataDirectory.BOOTSTRAP_MARKER)).doesNotExist();
+        assertStarts(null);
         assertThatThrownBy(() -> new MemberInitializer(root(), null, SELF, MEMBERS).bootstrap())
                 .isInstanceOf(UnusableFilesException.class)
                 .hasMessageEndingWith("is already initialized");
@@ -85,11 +85,11 @@ final class MemberInitializerTest {
         Path log = logElsewhere ? directory.resolve("log") : null;
         new MemberInitializer(root(), log, new Identity(5, new MemberId(5)), MEMBERS).bootstrap();
         Files.delete(root().resolve(DataDirectory.FORMAT_FILE));
-        Files.createFile(root().resolve(DataDirectory.FOUNDING));
+        Files.createFile(root().resolve(DataDirectory.BOOTSTRAP_MARKER));
 
         new MemberInitializer(root(), log, SELF, MEMBERS).bootstrap();
 
-        requireServing(log);
+        assertStarts(log);
     }
 
     @Test
@@ -106,7 +106,7 @@ final class MemberInitializerTest {
         MemberInitializer.forceNewCluster(root(), null);
         MemberInitializer.forceNewCluster(root(), null);
 
-        requireServing(null);
+        assertStarts(null);
     }
 
     @Test
@@ -115,6 +115,6 @@ final class MemberInitializerTest {
         assertThatThrownBy(() -> new MemberInitializer(root(), null, SELF, MEMBERS).bootstrap())
                 .isInstanceOf(UnusableFilesException.class)
                 .hasMessageContaining("a restore into it was interrupted");
-        assertThat(root().resolve(DataDirectory.FOUNDING)).doesNotExist();
+        assertThat(root().resolve(DataDirectory.BOOTSTRAP_MARKER)).doesNotExist();
     }
 }

@@ -12,7 +12,7 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.server.node.maintenance.CompactionSettings.Mode;
 import dev.nightjar.server.node.proposal.ManualProposer;
-import dev.nightjar.server.node.proposal.ManualSchedule;
+import dev.nightjar.server.node.proposal.ManualScheduler;
 import dev.nightjar.server.node.proposal.PendingWrite;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -22,23 +22,23 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class AutoCompactionTest {
-    private final ManualSchedule schedule = new ManualSchedule();
+    private final ManualScheduler scheduler = new ManualScheduler();
     private final List<String> compactions = new ArrayList<>();
     private long nowMillis;
     private long revision = 1;
-    private boolean leads = true;
+    private boolean isLeader = true;
     private @Nullable ApiError outcome;
 
     private void start(Mode mode, long retention) {
         new AutoCompaction(
                         new CompactionSettings(mode, retention, 0, Duration.ZERO, Duration.ZERO),
-                        schedule,
+                        scheduler,
                         () -> TimeUnit.MILLISECONDS.toNanos(nowMillis),
                         () -> revision,
-                        () -> leads,
+                        () -> isLeader,
                         this::apply)
                 .start();
-        schedule.advance(0);
+        scheduler.advance(0);
     }
 
     private void apply(PendingWrite write) {
@@ -59,35 +59,35 @@ class AutoCompactionTest {
      * Advances the clock; the revision grows by ten per minute. A compaction runs just before the next sample, so it
      * uses a revision that is one sample older than the retention.
      */
-    private void pass(Duration time) {
+    private void advance(Duration time) {
         for (long end = nowMillis + time.toMillis(); nowMillis < end; ) {
             nowMillis += 60_000;
             revision = 1 + nowMillis / 6000;
-            schedule.advance(60_000);
+            scheduler.advance(60_000);
         }
     }
 
     @Test
     void zero_retention_disables_compaction() {
         start(Mode.PERIODIC, 0);
-        assertThat(schedule.nextMillis()).isEqualTo(-1);
+        assertThat(scheduler.nextMillis()).isEqualTo(-1);
     }
 
     @Test
     void short_retention_is_also_the_compaction_interval() {
         startPeriodic(Duration.ofMinutes(10));
-        pass(Duration.ofMinutes(9));
+        advance(Duration.ofMinutes(9));
         assertThat(compactions).isEmpty();
-        pass(Duration.ofMinutes(21));
+        advance(Duration.ofMinutes(21));
         assertThat(compactions).containsExactly("10m: 1", "20m: 91", "30m: 191");
     }
 
     @Test
     void long_retention_delays_the_first_compaction_and_then_compacts_hourly() {
         startPeriodic(Duration.ofHours(5));
-        pass(Duration.ofMinutes(299));
+        advance(Duration.ofMinutes(299));
         assertThat(compactions).isEmpty();
-        pass(Duration.ofMinutes(121));
+        advance(Duration.ofMinutes(121));
         assertThat(compactions).containsExactly("300m: 1", "360m: 541", "420m: 1141");
     }
 
@@ -96,11 +96,11 @@ class AutoCompactionTest {
         startPeriodic(Duration.ofMinutes(10));
         for (int i = 0; i < 40; i++) {
             nowMillis += 60_000;
-            schedule.advance(60_000);
+            scheduler.advance(60_000);
         }
         assertThat(compactions).containsExactly("10m: 1");
         revision = 7;
-        pass(Duration.ofMinutes(1));
+        advance(Duration.ofMinutes(1));
         assertThat(compactions).containsExactly("10m: 1");
     }
 
@@ -108,41 +108,41 @@ class AutoCompactionTest {
     void failed_compaction_is_retried_after_a_tenth_of_the_interval() {
         startPeriodic(Duration.ofMinutes(10));
         outcome = ApiError.TIMEOUT;
-        pass(Duration.ofMinutes(12));
+        advance(Duration.ofMinutes(12));
         assertThat(compactions).containsExactly("10m: 1", "11m: 1", "12m: 11");
         outcome = ApiError.COMPACTED;
-        pass(Duration.ofMinutes(11));
+        advance(Duration.ofMinutes(11));
         assertThat(compactions).containsExactly("10m: 1", "11m: 1", "12m: 11", "13m: 21", "23m: 121");
     }
 
     @Test
     void followers_sample_revisions_but_only_the_leader_compacts() {
-        leads = false;
+        isLeader = false;
         startPeriodic(Duration.ofMinutes(10));
-        pass(Duration.ofMinutes(34));
+        advance(Duration.ofMinutes(34));
         assertThat(compactions).isEmpty();
-        leads = true;
-        pass(Duration.ofMinutes(11));
+        isLeader = true;
+        advance(Duration.ofMinutes(11));
         assertThat(compactions).containsExactly("35m: 241", "45m: 341");
     }
 
     @Test
     void revision_mode_compacts_every_five_minutes() {
         start(Mode.REVISION, 100);
-        pass(Duration.ofMinutes(10));
+        advance(Duration.ofMinutes(10));
         // After ten minutes the revision is 101, which exceeds the retention by one.
         assertThat(compactions).containsExactly("10m: 1");
         outcome = ApiError.NO_LEADER;
-        pass(Duration.ofMinutes(5));
+        advance(Duration.ofMinutes(5));
         outcome = null;
-        leads = false;
-        pass(Duration.ofMinutes(5));
-        leads = true;
-        pass(Duration.ofMinutes(5));
+        isLeader = false;
+        advance(Duration.ofMinutes(5));
+        isLeader = true;
+        advance(Duration.ofMinutes(5));
         assertThat(compactions).containsExactly("10m: 1", "15m: 51", "25m: 151");
         for (int i = 0; i < 10; i++) {
             nowMillis += 60_000;
-            schedule.advance(60_000);
+            scheduler.advance(60_000);
         }
         assertThat(compactions).hasSize(3);
     }
@@ -150,6 +150,6 @@ class AutoCompactionTest {
     @Test
     void tiny_retention_does_not_saturate_the_ticker() {
         startPeriodic(Duration.ofNanos(1));
-        assertThat(schedule.nextMillis()).isEqualTo(1);
+        assertThat(scheduler.nextMillis()).isEqualTo(1);
     }
 }

@@ -12,51 +12,51 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 final class SnapshotTriggerTest {
-    private final List<CompletableFuture<Long>> asked = new ArrayList<>();
+    private final List<CompletableFuture<Long>> snapshots = new ArrayList<>();
     private boolean logNeeded;
     private final SnapshotTrigger trigger = new SnapshotTrigger(100, 40, () -> logNeeded, () -> {
         CompletableFuture<Long> snapshot = new CompletableFuture<>();
-        asked.add(snapshot);
+        snapshots.add(snapshot);
         return snapshot;
     });
 
     @Test
     void snapshot_is_taken_after_the_entry_interval() {
         trigger.onApplied(139, 1);
-        assertThat(asked).isEmpty();
+        assertThat(snapshots).isEmpty();
         trigger.onApplied(140, 1);
-        assertThat(asked).hasSize(1);
+        assertThat(snapshots).hasSize(1);
     }
 
     @Test
     void snapshot_is_taken_after_the_byte_interval() {
         trigger.onApplied(41, SnapshotTrigger.INTERVAL_BYTES - 1);
-        assertThat(asked).isEmpty();
+        assertThat(snapshots).isEmpty();
         trigger.onApplied(42, 1);
-        assertThat(asked).hasSize(1);
-        asked.getFirst().complete(42L);
+        assertThat(snapshots).hasSize(1);
+        snapshots.getFirst().complete(42L);
         trigger.onApplied(43, SnapshotTrigger.INTERVAL_BYTES - 1);
-        assertThat(asked).hasSize(1);
+        assertThat(snapshots).hasSize(1);
     }
 
     @Test
     void snapshots_do_not_overlap() {
         trigger.onApplied(140, 1);
         trigger.onApplied(300, 1);
-        assertThat(asked).hasSize(1);
-        asked.getFirst().complete(140L);
+        assertThat(snapshots).hasSize(1);
+        snapshots.getFirst().complete(140L);
         trigger.onApplied(301, 1);
-        assertThat(asked).hasSize(2);
+        assertThat(snapshots).hasSize(2);
     }
 
     @Test
     void failed_snapshot_is_retried_after_the_next_interval() {
         trigger.onApplied(140, 1);
-        asked.getFirst().completeExceptionally(new IllegalStateException("disk full"));
+        snapshots.getFirst().completeExceptionally(new IllegalStateException("disk full"));
         trigger.onApplied(239, 1);
-        assertThat(asked).hasSize(1);
+        assertThat(snapshots).hasSize(1);
         trigger.onApplied(240, 1);
-        assertThat(asked).hasSize(2);
+        assertThat(snapshots).hasSize(2);
     }
 
     @Test
@@ -64,16 +64,16 @@ final class SnapshotTriggerTest {
         logNeeded = true;
         trigger.onApplied(140, 1);
         trigger.onApplied(500, SnapshotTrigger.INTERVAL_BYTES);
-        assertThat(asked).isEmpty();
+        assertThat(snapshots).isEmpty();
         logNeeded = false;
         trigger.onApplied(501, 1);
-        assertThat(asked).hasSize(1);
-        asked.getFirst().complete(501L);
+        assertThat(snapshots).hasSize(1);
+        snapshots.getFirst().complete(501L);
 
         logNeeded = true;
         trigger.onApplied(700, SnapshotTrigger.MAX_INTERVAL_BYTES - 1);
-        assertThat(asked).hasSize(1);
+        assertThat(snapshots).hasSize(1);
         trigger.onApplied(701, 1);
-        assertThat(asked).as("the deferral is bounded").hasSize(2);
+        assertThat(snapshots).as("the deferral is bounded").hasSize(2);
     }
 }

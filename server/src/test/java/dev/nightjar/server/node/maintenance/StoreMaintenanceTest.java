@@ -13,7 +13,7 @@ import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.server.TestStore;
 import dev.nightjar.server.node.maintenance.StoreMaintenance.PhysicalCompaction;
-import dev.nightjar.server.node.proposal.ManualSchedule;
+import dev.nightjar.server.node.proposal.ManualScheduler;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -35,7 +35,7 @@ final class StoreMaintenanceTest {
     @TempDir
     Path directory;
 
-    private final ManualSchedule schedule = new ManualSchedule();
+    private final ManualScheduler scheduler = new ManualScheduler();
     private final List<Throwable> failures = new ArrayList<>();
     private static final long SMALL_SEGMENT_BYTES = 16 * 1024;
 
@@ -50,12 +50,12 @@ final class StoreMaintenanceTest {
         store = TestStore.open(directory);
         maintenance = maintenance(CompactionSettings.DEFAULT, () -> nanos);
         maintenance.start();
-        schedule.advance(0);
+        scheduler.advance(0);
     }
 
     private StoreMaintenance maintenance(CompactionSettings settings, LongSupplier clock) {
         return new StoreMaintenance(
-                store, schedule, settings, failures::add, e -> false, clock, MaintenanceObserver.NONE);
+                store, scheduler, settings, failures::add, e -> false, clock, MaintenanceObserver.NONE);
     }
 
     private static CompactionSettings settings(Duration sleepInterval, Duration maxThrottleDelay) {
@@ -103,10 +103,10 @@ final class StoreMaintenanceTest {
         long before = store.sizeInUseBytes();
         compact(2000);
         maintenance.scheduleCompaction();
-        schedule.advance(1000);
+        scheduler.advance(1000);
         assertThat(store.compaction().forgottenRevision()).isEqualTo(2000);
         assertThat(store.sizeInUseBytes()).isLessThan(before);
-        assertThat(schedule.nextMillis()).isEqualTo(-1);
+        assertThat(scheduler.nextMillis()).isEqualTo(-1);
     }
 
     @Test
@@ -118,7 +118,7 @@ final class StoreMaintenanceTest {
         long before = store.sizeBytes();
         compact(2000);
         maintenance.scheduleCompaction();
-        schedule.advance(1000);
+        scheduler.advance(1000);
         assertThat(store.sizeBytes()).isLessThan(before / 2);
         assertThat(failures).isEmpty();
     }
@@ -131,18 +131,18 @@ final class StoreMaintenanceTest {
         maintenance.scheduleCompaction();
         compact(3);
         maintenance.scheduleCompaction();
-        schedule.advance(1000);
+        scheduler.advance(1000);
         assertThat(store.compaction().forgottenRevision()).isEqualTo(3);
-        assertThat(schedule.nextMillis()).isEqualTo(-1);
+        assertThat(scheduler.nextMillis()).isEqualTo(-1);
     }
 
     @Test
     void store_is_synced_periodically_and_a_failure_is_reported() throws IOException {
         put("a");
-        schedule.advance(4999);
+        scheduler.advance(4999);
         close();
         assertThat(failures).isEmpty();
-        schedule.advance(1);
+        scheduler.advance(1);
         assertThat(failures).hasSize(1);
     }
 
@@ -150,35 +150,35 @@ final class StoreMaintenanceTest {
     void index_snapshot_is_saved_when_due_and_backs_off_after_a_slow_one() throws IOException {
         reopenWithSmallSegments();
         maintenance.start();
-        schedule.advance(0);
-        putUntilImageIsDue();
-        schedule.advance(999);
+        scheduler.advance(0);
+        putUntilIndexSnapshotIsDue();
+        scheduler.advance(999);
         assertThat(store.compaction().isImageDue()).isTrue();
-        schedule.advance(1);
+        scheduler.advance(1);
         nanos += 300_000_000;
-        schedule.advance(100);
+        scheduler.advance(100);
         assertThat(store.compaction().isImageDue()).isFalse();
 
-        putUntilImageIsDue();
-        schedule.advance(1000);
+        putUntilIndexSnapshotIsDue();
+        scheduler.advance(1000);
         assertThat(store.compaction().isImageDue()).as("during the backoff").isTrue();
         nanos += 1_500_000_000;
-        schedule.advance(1100);
+        scheduler.advance(1100);
         assertThat(store.compaction().isImageDue()).isFalse();
         assertThat(failures).isEmpty();
     }
 
-    private void putUntilImageIsDue() {
+    private void putUntilIndexSnapshotIsDue() {
         while (!store.compaction().isImageDue()) {
             put("k" + index);
         }
     }
 
     private List<String> waitFor(long revision) {
-        PhysicalCompaction place = Objects.requireNonNull(maintenance.newCompactionWaiter(Runnable::run));
-        List<String> told = new ArrayList<>();
-        place.await(revision, error -> told.add(error == null ? "done" : error.name()));
-        return told;
+        PhysicalCompaction waiter = Objects.requireNonNull(maintenance.newCompactionWaiter(Runnable::run));
+        List<String> results = new ArrayList<>();
+        waiter.await(revision, error -> results.add(error == null ? "done" : error.name()));
+        return results;
     }
 
     private void overwriteMany() {
@@ -194,14 +194,14 @@ final class StoreMaintenanceTest {
         maintenance.scheduleCompaction();
         List<String> first = waitFor(2000);
         List<String> second = waitFor(2000);
-        schedule.advance(0);
+        scheduler.advance(0);
         assertThat(store.compaction().forgottenRevision()).isLessThan(2000);
         assertThat(first).isEmpty();
-        schedule.advance(10_000);
+        scheduler.advance(10_000);
         assertThat(first).containsExactly("done");
         assertThat(second).containsExactly("done");
         List<String> late = waitFor(1000);
-        schedule.advance(0);
+        scheduler.advance(0);
         assertThat(late).containsExactly("done");
     }
 
@@ -210,15 +210,15 @@ final class StoreMaintenanceTest {
         overwriteMany();
         compact(2000);
         maintenance.scheduleCompaction();
-        List<String> told = waitFor(2000);
-        schedule.advance(0);
+        List<String> results = waitFor(2000);
+        scheduler.advance(0);
         maintenance.close();
-        schedule.advance(10_000);
-        assertThat(told).containsExactly("STOPPED");
+        scheduler.advance(10_000);
+        assertThat(results).containsExactly("STOPPED");
         List<String> late = waitFor(2000);
-        schedule.advance(0);
+        scheduler.advance(0);
         assertThat(late).containsExactly("STOPPED");
-        assertThat(schedule.nextMillis()).isEqualTo(-1);
+        assertThat(scheduler.nextMillis()).isEqualTo(-1);
     }
 
     @Test
@@ -226,38 +226,38 @@ final class StoreMaintenanceTest {
         overwriteMany();
         compact(2000);
         maintenance.scheduleCompaction();
-        List<String> told = waitFor(2000);
-        schedule.advance(0);
+        List<String> results = waitFor(2000);
+        scheduler.advance(0);
         assertThat(store.compaction().forgottenRevision()).isLessThan(2000);
         maintenance.failCompactionWaiters();
-        schedule.advance(0);
-        assertThat(told).containsExactly("STOPPED");
-        schedule.advance(10_000);
+        scheduler.advance(0);
+        assertThat(results).containsExactly("STOPPED");
+        scheduler.advance(10_000);
         assertThat(store.compaction().forgottenRevision()).isEqualTo(2000);
     }
 
     @Test
     void waiters_are_bounded_and_cancelling_releases_one() {
-        List<PhysicalCompaction> places = new ArrayList<>();
+        List<PhysicalCompaction> waiters = new ArrayList<>();
         for (int i = 0; i < StoreMaintenance.MAX_COMPACTION_WAITERS; i++) {
-            places.add(Objects.requireNonNull(maintenance.newCompactionWaiter(Runnable::run)));
+            waiters.add(Objects.requireNonNull(maintenance.newCompactionWaiter(Runnable::run)));
         }
         assertThat(maintenance.newCompactionWaiter(Runnable::run)).isNull();
-        places.getFirst().leave();
-        places.getFirst().leave();
-        schedule.advance(0);
+        waiters.getFirst().leave();
+        waiters.getFirst().leave();
+        scheduler.advance(0);
         assertThat(maintenance.newCompactionWaiter(Runnable::run)).isNotNull();
         assertThat(maintenance.newCompactionWaiter(Runnable::run)).isNull();
-        places.get(1).await(5, error -> failures.add(new AssertionError("called back after cancellation")));
-        schedule.advance(0);
-        places.get(1).leave();
-        schedule.advance(0);
+        waiters.get(1).await(5, error -> failures.add(new AssertionError("called back after cancellation")));
+        scheduler.advance(0);
+        waiters.get(1).leave();
+        scheduler.advance(0);
         for (int i = 0; i < 5; i++) {
             put("k");
         }
         compact(5);
         maintenance.scheduleCompaction();
-        schedule.advance(100);
+        scheduler.advance(100);
         assertThat(failures).isEmpty();
     }
 
@@ -269,11 +269,11 @@ final class StoreMaintenanceTest {
         }
         compact(2000);
         maintenance.scheduleCompaction();
-        schedule.advance(0);
-        assertThat(schedule.nextMillis()).isEqualTo(50);
-        schedule.advance(100);
+        scheduler.advance(0);
+        assertThat(scheduler.nextMillis()).isEqualTo(50);
+        scheduler.advance(100);
         assertThat(store.compaction().forgottenRevision()).isLessThan(2000);
-        schedule.advance(10_000);
+        scheduler.advance(10_000);
         assertThat(store.compaction().forgottenRevision()).isEqualTo(2000);
     }
 
@@ -289,11 +289,11 @@ final class StoreMaintenanceTest {
         compact(2000);
 
         maintenance.scheduleCompaction();
-        schedule.advance(0);
-        assertThat(schedule.nextMillis()).isEqualTo(delayMillis);
+        scheduler.advance(0);
+        assertThat(scheduler.nextMillis()).isEqualTo(delayMillis);
 
-        schedule.advance(delayMillis);
-        assertThat(schedule.nextMillis()).as("without new writes").isEqualTo(50);
+        scheduler.advance(delayMillis);
+        assertThat(scheduler.nextMillis()).as("without new writes").isEqualTo(50);
     }
 
     @Test
@@ -320,19 +320,19 @@ final class StoreMaintenanceTest {
         }
         compact(2501);
         maintenance.scheduleCompaction();
-        schedule.advance(1000);
+        scheduler.advance(1000);
         long before = store.sizeBytes();
-        List<String> told = new ArrayList<>();
-        maintenance.mergeAll(problem -> told.add("merged " + (problem == null)));
-        schedule.advance(1000);
-        assertThat(told).containsExactly("merged true");
+        List<String> results = new ArrayList<>();
+        maintenance.mergeAll(failure -> results.add("merged " + (failure == null)));
+        scheduler.advance(1000);
+        assertThat(results).containsExactly("merged true");
         assertThat(store.sizeBytes()).isEqualTo(before);
         store.cut();
         store.sync();
-        maintenance.mergeAll(problem -> told.add("merged " + (problem == null)));
-        maintenance.mergeAll(problem -> told.add("again " + (problem == null)));
-        schedule.advance(1000);
-        assertThat(told).containsExactly("merged true", "merged true", "again true");
+        maintenance.mergeAll(failure -> results.add("merged " + (failure == null)));
+        maintenance.mergeAll(failure -> results.add("again " + (failure == null)));
+        scheduler.advance(1000);
+        assertThat(results).containsExactly("merged true", "merged true", "again true");
         assertThat(store.sizeBytes()).isLessThan(before * 9 / 10);
         assertThat(failures).isEmpty();
     }
@@ -342,13 +342,13 @@ final class StoreMaintenanceTest {
         overwriteMany();
         compact(2000);
         maintenance.scheduleCompaction();
-        List<Boolean> told = new ArrayList<>();
+        List<Boolean> results = new ArrayList<>();
         for (int i = 0; i <= StoreMaintenance.MAX_MERGE_WAITERS; i++) {
-            maintenance.mergeAll(problem -> told.add(problem == null));
+            maintenance.mergeAll(failure -> results.add(failure == null));
         }
-        schedule.advance(0);
-        assertThat(told).containsExactly(false);
-        schedule.advance(10_000);
-        assertThat(told).hasSize(StoreMaintenance.MAX_MERGE_WAITERS + 1).endsWith(true);
+        scheduler.advance(0);
+        assertThat(results).containsExactly(false);
+        scheduler.advance(10_000);
+        assertThat(results).hasSize(StoreMaintenance.MAX_MERGE_WAITERS + 1).endsWith(true);
     }
 }

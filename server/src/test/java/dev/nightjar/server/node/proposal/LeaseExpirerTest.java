@@ -36,7 +36,7 @@ class LeaseExpirerTest {
     private long nanos;
     private MvccStore store;
     private Lessor lessor;
-    private LeaseExpirer keeper;
+    private LeaseExpirer expirer;
 
     @BeforeEach
     void open() throws IOException {
@@ -44,7 +44,7 @@ class LeaseExpirerTest {
         store = TestStore.open(directory, leases);
         lessor = new Lessor(store, leases);
         lessor.lead(1, () -> nanos);
-        keeper = new LeaseExpirer(lessor, () -> nanos, this::propose, Runnable::run);
+        expirer = new LeaseExpirer(lessor, () -> nanos, this::propose, Runnable::run);
         for (long id = 1; id <= LEASES; id++) {
             lessor.grant(id, 2, 0);
         }
@@ -64,11 +64,11 @@ class LeaseExpirerTest {
     /** Advances the clock without applying anything. */
     private void stall(long millis) {
         nanos += TimeUnit.MILLISECONDS.toNanos(millis);
-        keeper.tick();
+        expirer.tick();
     }
 
     /** Advances the clock and applies the resulting clock command. */
-    private void pass(long millis) {
+    private void advance(long millis) {
         stall(millis);
         applyClock(lessor.millis());
     }
@@ -83,7 +83,7 @@ class LeaseExpirerTest {
         }
     }
 
-    private long ending() {
+    private long expiriesInFlight() {
         return log.stream()
                 .filter(write -> write.type() == CommandType.LEASE_EXPIRE)
                 .count();
@@ -100,10 +100,10 @@ class LeaseExpirerTest {
 
     @Test
     void a_deadline_does_not_wait_for_the_next_regular_clock_command() {
-        pass(2000);
-        assertThat(ending()).isZero();
-        pass(250);
-        assertThat(ending()).isPositive();
+        advance(2000);
+        assertThat(expiriesInFlight()).isZero();
+        advance(250);
+        assertThat(expiriesInFlight()).isPositive();
     }
 
     @Test
@@ -111,9 +111,9 @@ class LeaseExpirerTest {
         stall(600);
         stall(13_000);
         applyClock(600);
-        assertThat(ending()).isZero();
-        pass(100);
-        assertThat(ending()).isPositive();
+        assertThat(expiriesInFlight()).isZero();
+        advance(100);
+        assertThat(expiriesInFlight()).isPositive();
     }
 
     @Test
@@ -126,51 +126,51 @@ class LeaseExpirerTest {
 
     @Test
     void commands_carry_the_term_in_which_they_were_decided() {
-        pass(600);
+        advance(600);
         lessor.follow();
-        pass(5000);
+        advance(5000);
         lessor.lead(4, () -> nanos);
-        pass(5000);
+        advance(5000);
         assertThat(terms).containsExactly(1L, 4L, 4L);
     }
 
     @Test
     void expiries_in_flight_are_bounded() {
-        pass(5000);
-        assertThat(ending()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
-        pass(1000);
-        assertThat(ending()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
-        long ended = 0;
+        advance(5000);
+        assertThat(expiriesInFlight()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
+        advance(1000);
+        assertThat(expiriesInFlight()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
+        long expired = 0;
         while (!log.isEmpty()) {
-            lessor.remove(Objects.requireNonNull(lessor.find(++ended)));
+            lessor.remove(Objects.requireNonNull(lessor.find(++expired)));
             log.remove().finish(new Result.Leased(1, 0));
         }
-        assertThat(ended).isEqualTo(LEASES);
-        assertThat(keeper.expiredCount()).isEqualTo(LEASES);
+        assertThat(expired).isEqualTo(LEASES);
+        assertThat(expirer.expiredCount()).isEqualTo(LEASES);
     }
 
     @Test
     void a_lease_that_was_renewed_after_its_expiry_failed_gets_its_whole_ttl() {
-        pass(5000);
+        advance(5000);
         List<PendingWrite> late = List.copyOf(log);
         log.clear();
         lessor.all().forEach(lease -> lessor.recorded(lease, 5000));
         late.forEach(write -> write.fail(ApiError.CORRUPT));
-        pass(1500);
-        assertThat(ending()).isZero();
-        pass(2000);
-        assertThat(ending()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
+        advance(1500);
+        assertThat(expiriesInFlight()).isZero();
+        advance(2000);
+        assertThat(expiriesInFlight()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
     }
 
     @Test
     void failed_expiries_are_retried_after_a_backoff() {
-        pass(5000);
+        advance(5000);
         while (!log.isEmpty()) {
             log.remove().fail(ApiError.CORRUPT);
         }
-        pass(500);
-        assertThat(ending()).isZero();
-        pass(1000);
-        assertThat(ending()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
+        advance(500);
+        assertThat(expiriesInFlight()).isZero();
+        advance(1000);
+        assertThat(expiriesInFlight()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
     }
 }

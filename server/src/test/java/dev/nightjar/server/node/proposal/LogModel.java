@@ -28,11 +28,11 @@ final class LogModel {
     private static final int MAJORITY = 2;
 
     private final List<Member> members;
-    private final Consumer<Runnable> later;
+    private final Consumer<Runnable> defer;
 
-    /** @param later receives the model's callbacks, which may be run at any later time */
-    LogModel(Consumer<Runnable> later) {
-        this.later = later;
+    /** @param defer receives the model's callbacks, which may be run at any later time */
+    LogModel(Consumer<Runnable> defer) {
+        this.defer = defer;
         this.members = IntStream.range(0, SIZE).mapToObj(Member::new).toList();
     }
 
@@ -47,7 +47,7 @@ final class LogModel {
             @Nullable Proposal proposal) {}
 
     /** Receives committed entries. */
-    interface Machine {
+    interface EntryHandler {
         void apply(ByteBuffer command, @Nullable Proposal proposal);
     }
 
@@ -61,7 +61,7 @@ final class LogModel {
         private int[] matched = new int[SIZE];
         private long term;
         private boolean elected;
-        private int beganAt;
+        private int termStartIndex;
         private @Nullable Member leader;
         private int committed;
         private int applied;
@@ -74,8 +74,8 @@ final class LogModel {
             return new MemberId(number + 1);
         }
 
-        private boolean leads() {
-            return elected && applied > beganAt;
+        private boolean isLeader() {
+            return elected && applied > termStartIndex;
         }
 
         private long lastTerm() {
@@ -83,22 +83,22 @@ final class LogModel {
         }
 
         /** Wins an election with the vote of one other member, unless this member's log is behind the voter's. */
-        void stand(Member voter) {
+        void campaign(Member voter) {
             boolean isBehind =
                     lastTerm() < voter.lastTerm() || (lastTerm() == voter.lastTerm() && log.size() < voter.log.size());
             if (voter == this || isBehind) {
                 return;
             }
             long next = Math.max(term, voter.term) + 1;
-            enter(next);
-            voter.enter(next);
+            advanceTerm(next);
+            voter.advanceTerm(next);
             elected = true;
-            beganAt = log.size();
+            termStartIndex = log.size();
             log.add(new Entry(term, null, null));
             matched = new int[SIZE];
         }
 
-        private void enter(long newTerm) {
+        private void advanceTerm(long newTerm) {
             if (newTerm <= term) {
                 return;
             }
@@ -109,27 +109,27 @@ final class LogModel {
                 Entry entry = log.get(i);
                 if (entry.proposal != null) {
                     log.set(i, new Entry(entry.term, entry.command, null));
-                    later.accept(() -> entry.proposal.failed(ProposalFailure.LEADERSHIP_LOST));
+                    defer.accept(() -> entry.proposal.failed(ProposalFailure.LEADERSHIP_LOST));
                 }
             }
         }
 
         /** Sends a limited number of missing entries to a follower, if this member considers itself the leader. */
-        void replicate(Member to, int most) {
+        void replicate(Member to, int maxEntries) {
             if (!elected || to == this) {
                 return;
             }
             if (to.term > term) {
-                enter(to.term);
+                advanceTerm(to.term);
                 return;
             }
-            to.enter(term);
+            to.advanceTerm(term);
             to.leader = this;
             int same = 0;
             while (same < Math.min(log.size(), to.log.size()) && log.get(same).term == to.log.get(same).term) {
                 same++;
             }
-            int end = same + Math.min(log.size() - same, most);
+            int end = same + Math.min(log.size() - same, maxEntries);
             if (end > same) {
                 to.log.subList(same, to.log.size()).clear();
                 log.subList(same, end).forEach(entry -> to.log.add(new Entry(entry.term, entry.command, null)));
@@ -142,11 +142,11 @@ final class LogModel {
         }
 
         /** Applies the next entry, if there is one. */
-        void apply(Machine machine) {
+        void apply(EntryHandler handler) {
             if (applied < committed) {
                 Entry entry = log.get(applied);
                 if (entry.command != null) {
-                    machine.apply(entry.command, entry.proposal);
+                    handler.apply(entry.command, entry.proposal);
                 }
                 applied++;
                 passBarriers();
@@ -163,39 +163,41 @@ final class LogModel {
 
         @Override
         public void propose(ByteBuffer command, long expectedTerm, Proposal proposal) {
-            if (leads() && term == expectedTerm) {
+            if (isLeader() && term == expectedTerm) {
                 log.add(new Entry(term, command.slice(), proposal));
             } else {
-                later.accept(() -> proposal.failed(ProposalFailure.NOT_LEADER));
+                defer.accept(() -> proposal.failed(ProposalFailure.NOT_LEADER));
             }
         }
 
         @Override
         public CompletableFuture<Long> readBarrier(Duration limit) {
-            Member asked = elected ? this : leader;
-            if (asked == null || !asked.leads()) {
-                return refused();
+            Member readLeader = elected ? this : leader;
+            if (readLeader == null || !readLeader.isLeader()) {
+                return noLeader();
             }
-            List<Member> faithful =
-                    members.stream().filter(member -> member.term <= asked.term).toList();
-            if (faithful.size() < MAJORITY) {
-                return refused();
+            List<Member> supporters = members.stream()
+                    .filter(member -> member.term <= readLeader.term)
+                    .toList();
+            if (supporters.size() < MAJORITY) {
+                return noLeader();
             }
-            faithful.forEach(member -> member.enter(asked.term));
+            supporters.forEach(member -> member.advanceTerm(readLeader.term));
             CompletableFuture<Long> passed = new CompletableFuture<>();
-            barriers.add(new Barrier(asked.committed, passed));
+            barriers.add(new Barrier(readLeader.committed, passed));
             passBarriers();
             return passed;
         }
 
-        private static CompletableFuture<Long> refused() {
+        private static CompletableFuture<Long> noLeader() {
             return CompletableFuture.failedFuture(new ConsensusException(ProposalFailure.NOT_LEADER, "no leader"));
         }
 
         @Override
         public ConsensusStatus status() {
-            Member known = leads() ? this : leader;
-            return new ConsensusStatus(term, known == null ? null : known.id(), leads(), false, committed, applied, 0);
+            Member known = isLeader() ? this : leader;
+            return new ConsensusStatus(
+                    term, known == null ? null : known.id(), isLeader(), false, committed, applied, 0);
         }
 
         @Override

@@ -21,11 +21,11 @@ import java.util.function.Consumer;
 /** Turns puts into log entries that a test then applies by hand. */
 public final class ManualProposer {
     private final PendingProposals proposals;
-    private final ManualLoop eventLoop;
+    private final ManualEventLoop eventLoop;
     private final List<ProposalBatcher> batchers = new ArrayList<>();
     private final List<ProposalBatch> batches = new ArrayList<>();
 
-    public ManualProposer(PendingProposals proposals, ManualLoop eventLoop) {
+    public ManualProposer(PendingProposals proposals, ManualEventLoop eventLoop) {
         this.proposals = proposals;
         this.eventLoop = eventLoop;
     }
@@ -37,7 +37,7 @@ public final class ManualProposer {
                 proposals,
                 batches::add,
                 () -> 0,
-                new ManualSchedule(),
+                new ManualScheduler(),
                 new FakeSpaceGuard(),
                 Long.MAX_VALUE,
                 Duration.ofSeconds(1));

@@ -28,24 +28,24 @@ import org.junit.jupiter.api.Test;
 
 final class ProposalBatcherTest {
     private static final long SECOND = 1_000_000_000L;
-    private static final int MOST_BYTES = 32 << 20;
+    private static final int MAX_PENDING_BYTES = 32 << 20;
 
-    private final ManualLoop loop = new ManualLoop();
-    private final List<ProposalBatch> held = new ArrayList<>();
+    private final ManualEventLoop loop = new ManualEventLoop();
+    private final List<ProposalBatch> sent = new ArrayList<>();
     private long nowNanos;
-    private final ManualSchedule timer = new ManualSchedule();
+    private final ManualScheduler timer = new ManualScheduler();
     private final FakeSpaceGuard spaceGuard = new FakeSpaceGuard();
     private final PendingProposals proposals = newProposals();
     private final ProposalBatcher batcher = new ProposalBatcher(
-            proposals, held::add, () -> nowNanos, timer, spaceGuard, MOST_BYTES, Duration.ofSeconds(1));
+            proposals, sent::add, () -> nowNanos, timer, spaceGuard, MAX_PENDING_BYTES, Duration.ofSeconds(1));
     private final List<Result> outcomes = new ArrayList<>();
 
     private static PendingProposals newProposals() {
         return new PendingProposals(new MemberId(1), 0, new ResponseBudget(0));
     }
 
-    private void submit(int bodyBytes, Executor where) {
-        batcher.submit(new PendingWrite(CommandType.PUT, new byte[bodyBytes], where) {
+    private void submit(int bodyBytes, Executor eventLoop) {
+        batcher.submit(new PendingWrite(CommandType.PUT, new byte[bodyBytes], eventLoop) {
             @Override
             protected void complete(Result result) {
                 outcomes.add(result);
@@ -60,15 +60,15 @@ final class ProposalBatcherTest {
         loop.run();
     }
 
-    private static Result refused(ApiError error) {
+    private static Result failed(ApiError error) {
         return new Result.Failed(error);
     }
 
     @Test
     void writes_of_one_event_loop_iteration_share_an_entry() {
         submit(3);
-        assertThat(held).hasSize(1);
-        assertThat(held.getFirst().writes()).hasSize(3);
+        assertThat(sent).hasSize(1);
+        assertThat(sent.getFirst().writes()).hasSize(3);
     }
 
     @Test
@@ -76,15 +76,15 @@ final class ProposalBatcherTest {
         submit(1);
         submit(2);
         submit(3);
-        assertThat(held).hasSize(1);
-        held.removeFirst().release();
-        assertThat(held.removeFirst().writes()).hasSize(5);
+        assertThat(sent).hasSize(1);
+        sent.removeFirst().release();
+        assertThat(sent.removeFirst().writes()).hasSize(5);
     }
 
     @Test
     void an_entry_holds_at_most_two_hundred_writes() {
         submit(ProposalBatcher.MAX_BATCH_WRITES + 1);
-        assertThat(held.getFirst().writes()).hasSize(ProposalBatcher.MAX_BATCH_WRITES);
+        assertThat(sent.getFirst().writes()).hasSize(ProposalBatcher.MAX_BATCH_WRITES);
     }
 
     @Test
@@ -93,9 +93,9 @@ final class ProposalBatcherTest {
         submit(40_000, loop);
         submit(40_000, loop);
         loop.run();
-        ProposalBatch small = held.removeFirst();
+        ProposalBatch small = sent.removeFirst();
         assertThat(small.writes()).hasSize(1);
-        ProposalBatch large = held.removeFirst();
+        ProposalBatch large = sent.removeFirst();
         assertThat(large.writes()).hasSize(1);
         assertThat(large.encode().remaining())
                 .isEqualTo(CommandCodec.ENTRY_HEADER_BYTES
@@ -103,7 +103,7 @@ final class ProposalBatcherTest {
                         + ProposalBatcher.MAX_BATCH_BYTES * 2);
         small.release();
         large.release();
-        assertThat(held.removeFirst().writes()).hasSize(1);
+        assertThat(sent.removeFirst().writes()).hasSize(1);
     }
 
     @Test
@@ -113,10 +113,10 @@ final class ProposalBatcherTest {
             submit(1);
             nowNanos += Duration.ofMillis(4).toNanos();
             timer.advance(4);
-            assertThat(held.stream().mapToInt(batch -> batch.writes().size()).sum())
+            assertThat(sent.stream().mapToInt(batch -> batch.writes().size()).sum())
                     .isEqualTo(2 * entries);
         }
-        assertThat(held).hasSize(11);
+        assertThat(sent).hasSize(11);
     }
 
     @Test
@@ -124,7 +124,7 @@ final class ProposalBatcherTest {
         submit(1);
         submit(1);
         submit(ProposalBatcher.MAX_BATCH_WRITES * 10 - 1);
-        assertThat(held).hasSize(11);
+        assertThat(sent).hasSize(11);
     }
 
     @Test
@@ -135,10 +135,10 @@ final class ProposalBatcherTest {
         loop.run();
         List<Integer> inFlight = new ArrayList<>();
         for (int round = 0; round < 5; round++) {
-            List<ProposalBatch> sent = List.copyOf(held);
-            held.clear();
-            inFlight.add(sent.size());
-            sent.forEach(ProposalBatch::release);
+            List<ProposalBatch> inWindow = List.copyOf(sent);
+            sent.clear();
+            inFlight.add(inWindow.size());
+            inWindow.forEach(ProposalBatch::release);
         }
         assertThat(inFlight).containsExactly(1, 2, 4, 8, 8);
     }
@@ -150,7 +150,7 @@ final class ProposalBatcherTest {
             submit(ProposalBatcher.MAX_BATCH_BYTES, loop);
         }
         loop.run();
-        assertThat(held).hasSize(2);
+        assertThat(sent).hasSize(2);
     }
 
     @Test
@@ -161,9 +161,9 @@ final class ProposalBatcherTest {
         loop.run();
         submit(ProposalBatcher.MAX_BATCH_WRITES * 2);
         for (int i = 0; i < 3; i++) {
-            held.get(i).release();
+            sent.get(i).release();
         }
-        assertThat(held).extracting(batch -> batch.writes().size()).startsWith(1, 200, 1, 200, 1);
+        assertThat(sent).extracting(batch -> batch.writes().size()).startsWith(1, 200, 1, 200, 1);
     }
 
     @Test
@@ -191,7 +191,7 @@ final class ProposalBatcherTest {
                 proposer.submit(PendingWrite.of(type, body, loop, outcomes::add));
                 loop.run();
             }
-            assertThat(outcomes).containsExactly(refused(ApiError.TOO_MANY_REQUESTS));
+            assertThat(outcomes).containsExactly(failed(ApiError.TOO_MANY_REQUESTS));
         }
     }
 
@@ -203,10 +203,10 @@ final class ProposalBatcherTest {
         submit(10, loop);
         loop.run();
         spaceGuard.minRejectedBytes = 20;
-        held.removeFirst().release();
+        sent.removeFirst().release();
         loop.run();
-        assertThat(outcomes).containsExactly(refused(ApiError.NO_SPACE));
-        assertThat(held.removeFirst().writes()).hasSize(2);
+        assertThat(outcomes).containsExactly(failed(ApiError.NO_SPACE));
+        assertThat(sent.removeFirst().writes()).hasSize(2);
         assertThat(batcher.pendingWrites()).isEqualTo(2);
     }
 
@@ -216,8 +216,8 @@ final class ProposalBatcherTest {
         assertThat(outcomes).isEmpty();
         assertThat(batcher.pendingWrites()).isEqualTo(ProposalBatcher.MAX_PENDING_WRITES);
         submit(1);
-        assertThat(outcomes).containsExactly(refused(ApiError.TOO_MANY_REQUESTS));
-        held.removeFirst().release();
+        assertThat(outcomes).containsExactly(failed(ApiError.TOO_MANY_REQUESTS));
+        sent.removeFirst().release();
         submit(1);
         assertThat(outcomes).hasSize(1);
     }
@@ -225,24 +225,24 @@ final class ProposalBatcherTest {
     @Test
     void byte_limit_rejects_writes_until_bytes_are_released() {
         int size = (1 << 20) - CommandCodec.COMMAND_HEADER_BYTES;
-        int most = MOST_BYTES >> 20;
-        for (int i = 0; i < most; i++) {
+        int maxWrites = MAX_PENDING_BYTES >> 20;
+        for (int i = 0; i < maxWrites; i++) {
             submit(size, loop);
         }
         loop.run();
         assertThat(outcomes).isEmpty();
         submit(1, loop);
-        assertThat(outcomes).containsExactly(refused(ApiError.TOO_MANY_REQUESTS));
-        assertThat(batcher.pendingWrites()).isEqualTo(most);
-        held.removeFirst().release();
+        assertThat(outcomes).containsExactly(failed(ApiError.TOO_MANY_REQUESTS));
+        assertThat(batcher.pendingWrites()).isEqualTo(maxWrites);
+        sent.removeFirst().release();
         submit(size, loop);
         assertThat(outcomes).hasSize(1);
         nowNanos += 7 * SECOND;
         batcher.expire(SECOND);
         loop.run();
         submit(size, loop);
-        assertThat(outcomes).as("only writes in flight remain").doesNotContain(refused(ApiError.STOPPED));
-        assertThat(outcomes.getLast()).isEqualTo(refused(ApiError.TIMEOUT));
+        assertThat(outcomes).as("only writes in flight remain").doesNotContain(failed(ApiError.STOPPED));
+        assertThat(outcomes.getLast()).isEqualTo(failed(ApiError.TIMEOUT));
     }
 
     @Test
@@ -256,31 +256,31 @@ final class ProposalBatcherTest {
         submit(ProposalBatcher.MAX_WRITE_BYTES - CommandCodec.COMMAND_HEADER_BYTES, loop);
         loop.run();
         assertThat(outcomes).isEmpty();
-        assertThat(held).hasSize(1);
+        assertThat(sent).hasSize(1);
     }
 
     @Test
     void entry_in_doubt_does_not_block_the_next() {
         submit(2);
         submit(1);
-        ProposalBatch open = held.removeFirst();
-        open.leaveWindow();
-        assertThat(held).hasSize(1);
+        ProposalBatch inDoubt = sent.removeFirst();
+        inDoubt.leaveWindow();
+        assertThat(sent).hasSize(1);
         assertThat(batcher.pendingWrites()).isEqualTo(3);
         submit(1);
-        open.release();
-        assertThat(held).as("it has already left the window").hasSize(1);
+        inDoubt.release();
+        assertThat(sent).as("it has already left the window").hasSize(1);
         assertThat(batcher.pendingWrites()).isEqualTo(2);
     }
 
     @Test
     void write_is_completed_only_once() {
         submit(1);
-        ProposalBatch slow = held.removeFirst();
+        ProposalBatch slow = sent.removeFirst();
         slow.fail(ApiError.TIMEOUT);
         slow.fail(ApiError.TIMEOUT);
         loop.run();
-        assertThat(outcomes).containsExactly(refused(ApiError.TIMEOUT));
+        assertThat(outcomes).containsExactly(failed(ApiError.TIMEOUT));
         proposals.addResult(slow.writes().getFirst(), new Result.Put(2, null));
         proposals.dispatchResults();
         slow.release();
@@ -295,20 +295,20 @@ final class ProposalBatcherTest {
         submit(1);
         batcher.close();
         loop.run();
-        assertThat(outcomes).containsExactly(refused(ApiError.STOPPED));
+        assertThat(outcomes).containsExactly(failed(ApiError.STOPPED));
         submit(1);
         assertThat(outcomes).hasSize(2);
     }
 
     @Test
     void results_are_dispatched_in_one_task_per_event_loop() {
-        ManualLoop other = new ManualLoop();
+        ManualEventLoop other = new ManualEventLoop();
         submit(10, loop);
         submit(10, other);
         submit(10, loop);
         loop.run();
         other.run();
-        for (PendingWrite write : held.removeFirst().writes()) {
+        for (PendingWrite write : sent.removeFirst().writes()) {
             proposals.addResult(write, new Result.Put(2, null));
         }
         proposals.dispatchResults();
@@ -327,9 +327,9 @@ final class ProposalBatcherTest {
         nowNanos += 4 * SECOND + 1;
         batcher.expire(7 * SECOND);
         loop.run();
-        assertThat(outcomes).containsExactly(refused(ApiError.TIMEOUT));
-        held.removeFirst().release();
-        assertThat(held.removeFirst().writes()).hasSize(1);
+        assertThat(outcomes).containsExactly(failed(ApiError.TIMEOUT));
+        sent.removeFirst().release();
+        assertThat(sent.removeFirst().writes()).hasSize(1);
         assertThat(batcher.pendingWrites()).isEqualTo(1);
     }
 
@@ -337,7 +337,7 @@ final class ProposalBatcherTest {
     void write_larger_than_a_log_entry_is_rejected() {
         submit(ProposalBatcher.MAX_WRITE_BYTES + 1, loop);
         loop.run();
-        assertThat(outcomes).containsExactly(refused(ApiError.REQUEST_TOO_LARGE));
+        assertThat(outcomes).containsExactly(failed(ApiError.REQUEST_TOO_LARGE));
         assertThat(batcher.pendingWrites()).isZero();
     }
 
@@ -350,9 +350,9 @@ final class ProposalBatcherTest {
             }
         });
         submit(1);
-        held.removeFirst().fail(ApiError.STOPPED);
+        sent.removeFirst().fail(ApiError.STOPPED);
         loop.run();
-        assertThat(outcomes).containsExactly(refused(ApiError.STOPPED));
+        assertThat(outcomes).containsExactly(failed(ApiError.STOPPED));
     }
 
     /** Several threads submit, another applies, and the batcher is closed halfway. */
@@ -361,28 +361,28 @@ final class ProposalBatcherTest {
         ExecutorService log = Executors.newSingleThreadExecutor();
         ProposalBatcher shared = new ProposalBatcher(
                 proposals,
-                batch -> log.execute(() -> carryOut(batch)),
+                batch -> log.execute(() -> apply(batch)),
                 System::nanoTime,
                 new ScheduledThreadPoolExecutor(0),
                 spaceGuard,
-                MOST_BYTES,
+                MAX_PENDING_BYTES,
                 Duration.ofSeconds(1));
         int writers = 3;
         int writes = 3000;
-        AtomicInteger answers = new AtomicInteger();
+        AtomicInteger completions = new AtomicInteger();
         List<ExecutorService> loops = new ArrayList<>();
         CountDownLatch submitted = new CountDownLatch(writers);
         CountDownLatch halfway = new CountDownLatch(writers);
         for (int i = 0; i < writers; i++) {
-            ExecutorService own = Executors.newSingleThreadExecutor();
-            loops.add(own);
+            ExecutorService eventLoop = Executors.newSingleThreadExecutor();
+            loops.add(eventLoop);
             for (int j = 0; j < writes; j++) {
                 int number = j;
-                own.execute(() -> {
-                    shared.submit(new PendingWrite(CommandType.PUT, new byte[100], own) {
+                eventLoop.execute(() -> {
+                    shared.submit(new PendingWrite(CommandType.PUT, new byte[100], eventLoop) {
                         @Override
                         protected void complete(Result result) {
-                            answers.incrementAndGet();
+                            completions.incrementAndGet();
                         }
                     });
                     if (number == writes / 2) {
@@ -402,14 +402,14 @@ final class ProposalBatcherTest {
         }
         log.shutdown();
         assertThat(log.awaitTermination(60, TimeUnit.SECONDS)).isTrue();
-        for (ExecutorService own : loops) {
-            own.shutdown();
-            assertThat(own.awaitTermination(60, TimeUnit.SECONDS)).isTrue();
+        for (ExecutorService eventLoop : loops) {
+            eventLoop.shutdown();
+            assertThat(eventLoop.awaitTermination(60, TimeUnit.SECONDS)).isTrue();
         }
-        assertThat(answers).hasValue(writers * writes);
+        assertThat(completions).hasValue(writers * writes);
     }
 
-    private void carryOut(ProposalBatch batch) {
+    private void apply(ProposalBatch batch) {
         batch.writes().forEach(write -> proposals.addResult(write, new Result.Put(2, null)));
         proposals.dispatchResults();
         batch.release();

@@ -38,21 +38,21 @@ final class ProposalRouterTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(7);
     private static final Result DONE = new Result.Put(2, null);
 
-    private final List<Runnable> later = new ArrayList<>();
+    private final List<Runnable> deferred = new ArrayList<>();
     private final List<Member> members = new ArrayList<>();
     private Random random = new Random(0);
 
-    private int losses;
+    private int lossPercent;
 
     private long nowNanos;
-    private final List<PeerLane> lanes = new ArrayList<>();
-    private boolean servesUrgentLane = true;
+    private final List<PeerLane> channels = new ArrayList<>();
+    private boolean servesUrgentChannel = true;
 
     /** One member, from its batcher to its applied entries. */
     private final class Member implements PeerNetwork {
         final LogModel.Member log;
-        final ManualLoop loop = new ManualLoop();
-        final PendingProposals own;
+        final ManualEventLoop loop = new ManualEventLoop();
+        final PendingProposals proposals;
         final ProposalRouter router;
         final ProposalBatcher batcher;
         final List<EntryOrigin> applied = new ArrayList<>();
@@ -61,14 +61,14 @@ final class ProposalRouterTest {
 
         Member(LogModel.Member log) {
             this.log = log;
-            own = new PendingProposals(log.id(), 0, new ResponseBudget(0));
+            proposals = new PendingProposals(log.id(), 0, new ResponseBudget(0));
             router = new ProposalRouter(
-                    own, log, new LeaderAppender(log, _ -> 0, later::add), this, () -> nowNanos, TIMEOUT);
+                    proposals, log, new LeaderAppender(log, _ -> 0, deferred::add), this, () -> nowNanos, TIMEOUT);
             batcher = new ProposalBatcher(
-                    own,
+                    proposals,
                     router::propose,
                     () -> nowNanos,
-                    new ManualSchedule(),
+                    new ManualScheduler(),
                     new FakeSpaceGuard(),
                     Long.MAX_VALUE,
                     TIMEOUT);
@@ -86,46 +86,46 @@ final class ProposalRouterTest {
         void apply() {
             log.apply((command, proposal) -> {
                 applied.add(CommandCodec.originOf(command));
-                Consumer<Result> results = own.claim(command, proposal);
+                Consumer<Result> results = proposals.claim(command, proposal);
                 if (results != null) {
                     int commands = command.getInt(command.position() + CommandCodec.ENTRY_HEADER_BYTES - Integer.BYTES);
                     Collections.nCopies(commands, DONE).forEach(results);
-                    own.dispatchResults();
-                    own.releaseClaimed();
+                    proposals.dispatchResults();
+                    proposals.releaseClaimed();
                 }
             });
         }
 
         @Override
         public CompletableFuture<ByteBuffer> send(
-                MemberId target, PeerLane lane, ByteBuffer request, Duration timeout) {
-            CompletableFuture<ByteBuffer> answer = new CompletableFuture<>();
-            later.add(() -> {
-                lanes.add(lane);
-                if (lane == PeerLane.URGENT && !servesUrgentLane) {
-                    fail(answer, PeerException.Reason.UNREACHABLE);
+                MemberId target, PeerLane channel, ByteBuffer request, Duration timeout) {
+            CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
+            deferred.add(() -> {
+                channels.add(channel);
+                if (channel == PeerLane.URGENT && !servesUrgentChannel) {
+                    fail(response, PeerException.Reason.UNREACHABLE);
                     return;
                 }
                 if (isLost()) {
-                    fail(answer, random.nextBoolean() ? PeerException.Reason.UNREACHABLE : PeerException.Reason.LOST);
+                    fail(response, random.nextBoolean() ? PeerException.Reason.UNREACHABLE : PeerException.Reason.LOST);
                     return;
                 }
                 var _ = members.get((int) target.value() - 1)
                         .router
-                        .onForwarded(log.id(), request, lane == PeerLane.URGENT)
-                        .thenAccept(bytes -> later.add(() -> {
+                        .onForwarded(log.id(), request, channel == PeerLane.URGENT)
+                        .thenAccept(bytes -> deferred.add(() -> {
                             if (isLost()) {
-                                fail(answer, PeerException.Reason.LOST);
+                                fail(response, PeerException.Reason.LOST);
                             } else {
-                                answer.complete(bytes);
+                                response.complete(bytes);
                             }
                         }));
             });
-            return answer;
+            return response;
         }
 
         @Override
-        public void serve(PeerLane lane, PeerHandler handler) {}
+        public void serve(PeerLane channel, PeerHandler handler) {}
 
         @Override
         public long connectedSinceNanos(MemberId member) {
@@ -137,54 +137,55 @@ final class ProposalRouterTest {
     }
 
     private boolean isLost() {
-        return random.nextInt(100) < losses;
+        return random.nextInt(100) < lossPercent;
     }
 
-    private static void fail(CompletableFuture<ByteBuffer> answer, PeerException.Reason reason) {
-        answer.completeExceptionally(new PeerException(reason, "on purpose", null));
+    private static void fail(CompletableFuture<ByteBuffer> response, PeerException.Reason reason) {
+        response.completeExceptionally(new PeerException(reason, "on purpose", null));
     }
 
-    private void begin(long seed) {
+    private void reset(long seed) {
         random = new Random(seed);
-        later.clear();
+        deferred.clear();
         members.clear();
-        LogModel log = new LogModel(later::add);
+        LogModel log = new LogModel(deferred::add);
         for (int i = 0; i < LogModel.SIZE; i++) {
             members.add(new Member(log.member(i)));
         }
     }
 
-    private Member any() {
+    private Member randomMember() {
         return members.get(random.nextInt(members.size()));
     }
 
     /** Runs one deferred message or callback, chosen at random. */
-    private void hear() {
-        if (!later.isEmpty()) {
-            later.remove(random.nextInt(later.size())).run();
+    private void deliverOne() {
+        if (!deferred.isEmpty()) {
+            deferred.remove(random.nextInt(deferred.size())).run();
         }
     }
 
     private void step() {
         switch (random.nextInt(40)) {
-            case 0 -> any().log.stand(any().log);
+            case 0 -> randomMember().log.campaign(randomMember().log);
             case 1, 2, 3, 4, 5 -> {
                 nowNanos += Duration.ofMillis(random.nextInt(5)).toNanos(); // so that entries are pipelined
-                any().write(random.nextBoolean() ? CommandType.PUT : CommandType.ALARM);
+                randomMember().write(random.nextBoolean() ? CommandType.PUT : CommandType.ALARM);
             }
-            case 6, 7, 8, 9 -> any().router.retryPending();
-            case 10, 11, 12, 13, 14, 15, 16, 17, 18, 19 -> hear();
-            case 20, 21, 22, 23, 24, 25, 26, 27, 28, 29 -> any().log.replicate(any().log, random.nextInt(4));
-            default -> any().apply();
+            case 6, 7, 8, 9 -> randomMember().router.retryPending();
+            case 10, 11, 12, 13, 14, 15, 16, 17, 18, 19 -> deliverOne();
+            case 20, 21, 22, 23, 24, 25, 26, 27, 28, 29 ->
+                randomMember().log.replicate(randomMember().log, random.nextInt(4));
+            default -> randomMember().apply();
         }
     }
 
     /** Runs the cluster under one leader and without losses until it is idle. */
     private void settle(Member leader) {
-        losses = 0;
+        lossPercent = 0;
         for (int i = 0; i < 40; i++) {
-            while (!later.isEmpty()) {
-                hear();
+            while (!deferred.isEmpty()) {
+                deliverOne();
             }
             for (Member member : members) {
                 leader.log.replicate(member.log, Integer.MAX_VALUE);
@@ -202,7 +203,7 @@ final class ProposalRouterTest {
     private Member elect() {
         for (Member candidate : members) {
             for (Member voter : members) {
-                candidate.log.stand(voter.log);
+                candidate.log.campaign(voter.log);
                 candidate.log.replicate(voter.log, Integer.MAX_VALUE);
                 candidate.apply();
             }
@@ -220,8 +221,8 @@ final class ProposalRouterTest {
     @Test
     void every_write_is_applied_exactly_once_despite_elections_and_message_loss() {
         for (long seed = 0; seed < SEEDS; seed++) {
-            begin(seed);
-            losses = random.nextInt(30);
+            reset(seed);
+            lossPercent = random.nextInt(30);
             for (int i = 0; i < STEPS; i++) {
                 step();
             }
@@ -232,12 +233,12 @@ final class ProposalRouterTest {
                 assertThat(member.applied).as("seed %d", seed).isEqualTo(applied);
                 assertThat(member.outcomes).as("seed %d", seed).allMatch(DONE::equals);
                 assertThat(member.batcher.pendingWrites()).as("seed %d", seed).isZero();
-                assertThat(member.own.batches()).as("seed %d", seed).isEmpty();
+                assertThat(member.proposals.batches()).as("seed %d", seed).isEmpty();
             }
         }
     }
 
-    private static Result refused(ApiError error) {
+    private static Result failed(ApiError error) {
         return new Result.Failed(error);
     }
 
@@ -249,23 +250,23 @@ final class ProposalRouterTest {
 
     @Test
     void write_waits_for_a_leader_until_it_times_out() {
-        begin(1);
+        reset(1);
         Member member = members.getFirst();
         member.write();
         expire(member);
-        assertThat(member.outcomes).containsExactly(refused(ApiError.TIMEOUT));
+        assertThat(member.outcomes).containsExactly(failed(ApiError.TIMEOUT));
         member.write();
         settle(elect());
-        assertThat(member.outcomes).containsExactly(refused(ApiError.TIMEOUT), DONE);
+        assertThat(member.outcomes).containsExactly(failed(ApiError.TIMEOUT), DONE);
     }
 
     @Test
     void write_in_doubt_times_out_as_connection_lost_and_blocks_no_others() {
-        begin(1);
+        reset(1);
         Member leader = elect();
         settle(leader);
         Member member = members.get(leader == members.getFirst() ? 1 : 0);
-        losses = 100;
+        lossPercent = 100;
         random = new Random() {
             @Override
             public boolean nextBoolean() {
@@ -273,8 +274,8 @@ final class ProposalRouterTest {
             }
         };
         member.write();
-        while (!later.isEmpty()) {
-            hear();
+        while (!deferred.isEmpty()) {
+            deliverOne();
         }
         settle(leader);
         assertThat(member.outcomes).as("it is not resent").isEmpty();
@@ -283,36 +284,36 @@ final class ProposalRouterTest {
         assertThat(member.outcomes).containsExactly(DONE);
         member.connectedSince = nowNanos + 1;
         expire(member);
-        assertThat(member.outcomes).containsExactly(DONE, refused(ApiError.TIMEOUT_CONNECTION_LOST));
+        assertThat(member.outcomes).containsExactly(DONE, failed(ApiError.TIMEOUT_CONNECTION_LOST));
         assertThat(member.batcher.pendingWrites()).isZero();
     }
 
     @Test
     void urgent_entry_uses_the_urgent_channel_unless_the_leader_is_older() {
-        begin(1);
+        reset(1);
         Member leader = elect();
         settle(leader);
         Member member = members.get(leader == members.getFirst() ? 1 : 0);
         member.write(CommandType.ALARM);
         settle(leader);
-        assertThat(lanes).containsExactly(PeerLane.URGENT);
+        assertThat(channels).containsExactly(PeerLane.URGENT);
 
-        servesUrgentLane = false;
+        servesUrgentChannel = false;
         member.write(CommandType.ALARM);
         settle(leader);
-        assertThat(lanes).containsExactly(PeerLane.URGENT, PeerLane.URGENT, PeerLane.WRITES);
+        assertThat(channels).containsExactly(PeerLane.URGENT, PeerLane.URGENT, PeerLane.WRITES);
         assertThat(member.outcomes).containsExactly(DONE, DONE);
     }
 
     @Test
     void close_fails_pending_and_future_writes() {
-        begin(1);
+        reset(1);
         Member member = members.getFirst();
         member.write();
         member.router.close();
         member.write();
         member.loop.run();
-        assertThat(member.outcomes).containsExactly(refused(ApiError.STOPPED), refused(ApiError.STOPPED));
+        assertThat(member.outcomes).containsExactly(failed(ApiError.STOPPED), failed(ApiError.STOPPED));
     }
 
     /** Returns an entry of member 2 with one put. */
@@ -330,14 +331,14 @@ final class ProposalRouterTest {
 
     @Test
     void forwarded_entry_of_a_third_member_is_rejected() {
-        begin(1);
+        reset(1);
         assertThat(forward(2, entry())).isNotCompletedExceptionally();
         assertThat(forward(3, entry())).isCompletedExceptionally();
     }
 
     @Test
     void malformed_forwarded_entry_is_rejected() {
-        begin(1);
+        reset(1);
         int type = CommandCodec.ENTRY_HEADER_BYTES;
         assertThat(forward(2, entry().put(type, (byte) 127)))
                 .as("unknown command type")

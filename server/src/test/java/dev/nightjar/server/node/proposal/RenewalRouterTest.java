@@ -16,16 +16,16 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 class RenewalRouterTest {
-    private final ManualLoop loop = new ManualLoop();
+    private final ManualEventLoop loop = new ManualEventLoop();
     private final ArrayDeque<Batch> inFlight = new ArrayDeque<>();
     private final List<String> outcomes = new ArrayList<>();
     private final RenewalRouter.Batcher batcher =
-            new RenewalRouter.Batcher((leases, then) -> inFlight.add(new Batch(leases, then)), loop);
+            new RenewalRouter.Batcher((leases, callback) -> inFlight.add(new Batch(leases, callback)), loop);
 
-    private record Batch(long[] leases, Consumer<Result> then) {
+    private record Batch(long[] leases, Consumer<Result> callback) {
         /** Each lease has a TTL of ten times its id. */
         void succeed() {
-            then.accept(
+            callback.accept(
                     new Result.Renewed(LongStream.of(leases).map(id -> 10 * id).toArray()));
         }
     }
@@ -78,7 +78,7 @@ class RenewalRouterTest {
         renew(1);
         Batch first = sent(1);
         renew(2);
-        first.then().accept(new Result.Failed(ApiError.TOO_MANY_REQUESTS));
+        first.callback().accept(new Result.Failed(ApiError.TOO_MANY_REQUESTS));
         sent(2).succeed();
         assertThat(outcomes).containsExactly("1: " + ApiError.TOO_MANY_REQUESTS, "2: 20");
     }

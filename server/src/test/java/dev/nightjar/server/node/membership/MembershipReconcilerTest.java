@@ -12,7 +12,7 @@ import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.ThreeMembers;
+import dev.nightjar.server.node.ThreeNodeCluster;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
@@ -20,14 +20,14 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Timeout(300)
-final class MembershipKeeperTest {
+final class MembershipReconcilerTest {
     @TempDir
     Path directory;
 
     /** An older member records a removal without going through the leader. */
     @Test
     void leader_recorded_as_removed_transfers_leadership_and_leaves_the_configuration() throws Exception {
-        try (ThreeMembers cluster = new ThreeMembers(directory)) {
+        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
             MemberId removed = cluster.awaitLeader(null);
             Member member = Member.newBuilder().setID(removed.value()).build();
             CompletableFuture<Result> result = new CompletableFuture<>();
@@ -39,7 +39,7 @@ final class MembershipKeeperTest {
             assertThat(result.get()).isInstanceOf(Result.MembersChanged.class);
 
             Node successor = cluster.node(cluster.awaitLeader(removed));
-            ThreeMembers.await(() -> !successor.needs(removed));
+            ThreeNodeCluster.await(() -> !successor.needs(removed));
         }
     }
 }

@@ -29,19 +29,19 @@ import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /** A cluster of three nodes in one process, each with its own event loop. */
-public final class ThreeMembers implements AutoCloseable {
+public final class ThreeNodeCluster implements AutoCloseable {
     public static final List<MemberId> ALL =
             LongStream.rangeClosed(1, 3).mapToObj(MemberId::new).toList();
 
     private static final NodeSettings.Timing TIMING =
             new NodeSettings.Timing(Duration.ofMillis(100), Duration.ofMillis(1000));
 
-    final LoopbackPeers network = new LoopbackPeers();
+    final LoopbackNetwork network = new LoopbackNetwork();
     private final Path directory;
     private final EventLoops loops = EventLoops.create(ALL.size());
     private final Map<MemberId, Node> running = new ConcurrentSkipListMap<>();
 
-    public ThreeMembers(Path directory) throws UnusableFilesException {
+    public ThreeNodeCluster(Path directory) throws UnusableFilesException {
         this.directory = directory;
         for (MemberId member : ALL) {
             start(member);
@@ -66,7 +66,7 @@ public final class ThreeMembers implements AutoCloseable {
                         false,
                         CompactionSettings.DEFAULT),
                 List.of(loop(member)),
-                network.of(member),
+                network.connect(member),
                 MemberDisk.REAL,
                 NodeObservers.NONE);
         running.put(member, node);
@@ -76,7 +76,7 @@ public final class ThreeMembers implements AutoCloseable {
         Node node = running.remove(member);
         if (node != null) {
             node.close();
-            network.unplug(member);
+            network.disconnect(member);
         }
     }
 
@@ -98,11 +98,12 @@ public final class ThreeMembers implements AutoCloseable {
     }
 
     /** Waits for a leader other than the given member. */
-    public MemberId awaitLeader(@Nullable MemberId besides) {
+    public MemberId awaitLeader(@Nullable MemberId excluded) {
         while (true) {
-            for (Map.Entry<MemberId, Node> each : running.entrySet()) {
-                if (!each.getKey().equals(besides) && each.getValue().status().leading()) {
-                    return each.getKey();
+            for (Map.Entry<MemberId, Node> entry : running.entrySet()) {
+                if (!entry.getKey().equals(excluded)
+                        && entry.getValue().status().leading()) {
+                    return entry.getKey();
                 }
             }
             Thread.onSpinWait();
@@ -125,7 +126,7 @@ public final class ThreeMembers implements AutoCloseable {
             throw new IllegalStateException(error.text());
         }
         return node(member).store().range(RangeQuery.range(new byte[] {0}, new byte[] {0})).kvs().stream()
-                .map(ThreeMembers::text)
+                .map(ThreeNodeCluster::text)
                 .toList();
     }
 

@@ -9,7 +9,7 @@ import java.util.Queue;
 import java.util.concurrent.Executor;
 
 /** An event loop whose tasks a test runs explicitly. */
-public final class ManualLoop implements Executor {
+public final class ManualEventLoop implements Executor {
     private final Queue<Runnable> tasks = new ArrayDeque<>();
 
     @Override

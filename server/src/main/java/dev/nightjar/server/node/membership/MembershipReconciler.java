@@ -57,11 +57,11 @@ import org.slf4j.LoggerFactory;
  * <p>No progress is stored. The leader compares both lists and repairs any difference that it or a predecessor left: it
  * adds back a member whose removal was not recorded, and records a promotion that was not.
  */
-public final class MembershipKeeper {
-    private static final Logger LOG = LoggerFactory.getLogger(MembershipKeeper.class);
+public final class MembershipReconciler {
+    private static final Logger LOG = LoggerFactory.getLogger(MembershipReconciler.class);
 
     /** The fraction of the log that a learner needs to be promoted, as in etcd. */
-    private static final double IN_SYNC = 0.9;
+    private static final double READY_FRACTION = 0.9;
 
     private static final int MAX_QUEUED_CHANGES = 64;
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
@@ -94,7 +94,7 @@ public final class MembershipKeeper {
      */
     private final Set<MemberId> failedSuccessors = new HashSet<>();
 
-    public MembershipKeeper(
+    public MembershipReconciler(
             MemberId self,
             Consensus consensus,
             MemberRegistry registry,
@@ -135,9 +135,10 @@ public final class MembershipKeeper {
      * @param timeout a change that has been queued for longer is dropped
      */
     CompletableFuture<Result> change(VoterChange change, Duration timeout) {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
         try {
-            return CompletableFuture.supplyAsync(() -> System.nanoTime() - deadline > 0 ? RETRY : run(change), worker);
+            return CompletableFuture.supplyAsync(
+                    () -> System.nanoTime() - deadlineNanos > 0 ? RETRY : run(change), worker);
         } catch (RejectedExecutionException e) {
             return CompletableFuture.completedFuture(new Result.Failed(ApiError.TOO_MANY_REQUESTS));
         }
@@ -150,7 +151,7 @@ public final class MembershipKeeper {
             }
             var _ = consensus.readBarrier(electionTimeout).join();
             // Repair first, so that a new voter that has caught up counts in the quorum check.
-            steps().stream()
+            pendingSteps().stream()
                     .filter(step -> !step.member().equals(change.member()))
                     .forEach(this::repair);
             return change.promote() ? promote(change) : remove(change);
@@ -177,14 +178,14 @@ public final class MembershipKeeper {
             return new Result.Failed(error);
         }
         if (member.equals(self)) {
-            handOver();
+            transferLeadership();
             return RETRY;
         }
         long term = consensus.status().term();
         apply(new Step(Kind.REMOVE, member));
         return recorded
-                ? alreadyMade(change, ApiError.MEMBER_NOT_FOUND)
-                : record(MemberChange.Kind.REMOVE, member, term);
+                ? alreadyApplied(change, ApiError.MEMBER_NOT_FOUND)
+                : recordChange(MemberChange.Kind.REMOVE, member, term);
     }
 
     /** JRaft cannot abort a configuration change: without a quorum of the remaining voters, the log would stall. */
@@ -202,22 +203,22 @@ public final class MembershipKeeper {
 
     private Result promote(VoterChange change) {
         MemberId member = change.member();
-        Member listed = registry.find(member.value());
-        if (listed == null) {
+        Member registered = registry.find(member.value());
+        if (registered == null) {
             return new Result.Failed(ApiError.MEMBER_NOT_FOUND);
         }
-        if (!listed.getIsLearner()) {
+        if (!registered.getIsLearner()) {
             if (change.repeated()) {
                 apply(new Step(Kind.PROMOTE, member));
             }
-            return alreadyMade(change, ApiError.MEMBER_NOT_LEARNER);
+            return alreadyApplied(change, ApiError.MEMBER_NOT_LEARNER);
         }
         long term = consensus.status().term();
-        if (!membership.members().voters().contains(member) && !awaitInSync(listed)) {
+        if (!membership.members().voters().contains(member) && !awaitInSync(registered)) {
             return new Result.Failed(ApiError.LEARNER_NOT_READY);
         }
         apply(new Step(Kind.PROMOTE, member));
-        return record(MemberChange.Kind.PROMOTE, member, term);
+        return recordChange(MemberChange.Kind.PROMOTE, member, term);
     }
 
     /** Waits briefly, because the acknowledgements of a learner that has just started may still be in flight. */
@@ -230,7 +231,7 @@ public final class MembershipKeeper {
         return await(() -> isAlive(member) && isInSync(member));
     }
 
-    private Result alreadyMade(VoterChange change, ApiError error) {
+    private Result alreadyApplied(VoterChange change, ApiError error) {
         return change.repeated() ? new Result.MembersChanged(registry.all()) : new Result.Failed(error);
     }
 
@@ -238,7 +239,7 @@ public final class MembershipKeeper {
      * Records a change in the registry. If the term has changed meanwhile, a new leader may have reverted the
      * configuration before it applied the record.
      */
-    private Result record(MemberChange.Kind kind, MemberId member, long term) {
+    private Result recordChange(MemberChange.Kind kind, MemberId member, long term) {
         Member target = Member.newBuilder().setID(member.value()).build();
         Result result = updateRegistry(new MemberChange(kind, target, 0));
         boolean stopped = result instanceof Result.Failed failed && failed.error() == ApiError.STOPPED;
@@ -253,7 +254,7 @@ public final class MembershipKeeper {
     }
 
     /** A leader never removes itself, because JRaft would let it confirm reads with a quorum that it is not part of. */
-    private void handOver() {
+    private void transferLeadership() {
         MemberId successor = membership.members().voters().stream()
                 .filter(voter -> !voter.equals(self) && isAlive(voter) && !failedSuccessors.contains(voter))
                 .max(Comparator.comparingLong(membership::logEnd))
@@ -271,14 +272,14 @@ public final class MembershipKeeper {
      */
     public void tick() {
         boolean due = consensus.status().leading() && System.nanoTime() - nextRepairNanos >= 0;
-        if (!due || steps().isEmpty() || !repairing.compareAndSet(false, true)) {
+        if (!due || pendingSteps().isEmpty() || !repairing.compareAndSet(false, true)) {
             return;
         }
         try {
             worker.execute(() -> {
                 repairing.set(false);
                 if (System.nanoTime() - nextRepairNanos >= 0) {
-                    steps().forEach(this::repair);
+                    pendingSteps().forEach(this::repair);
                 }
             });
         } catch (RejectedExecutionException e) {
@@ -290,27 +291,27 @@ public final class MembershipKeeper {
      * Returns the steps that make the configuration match the registry. Only members recorded as removed are removed,
      * because the registry of a new cluster may still be incomplete.
      */
-    private List<Step> steps() {
-        Members present = membership.members();
-        List<Step> steps = new ArrayList<>();
-        Stream.concat(present.voters().stream(), present.learners().stream())
+    private List<Step> pendingSteps() {
+        Members configuration = membership.members();
+        List<Step> pendingSteps = new ArrayList<>();
+        Stream.concat(configuration.voters().stream(), configuration.learners().stream())
                 .filter(member -> registry.removed().containsKey(member.value()))
-                .forEach(member -> steps.add(new Step(Kind.REMOVE, member)));
-        for (Member listed : registry.all()) {
-            MemberId member = new MemberId(listed.getID());
-            if (present.voters().contains(member)) {
-                if (listed.getIsLearner()) {
-                    steps.add(new Step(Kind.PROMOTE, member));
+                .forEach(member -> pendingSteps.add(new Step(Kind.REMOVE, member)));
+        for (Member registered : registry.all()) {
+            MemberId member = new MemberId(registered.getID());
+            if (configuration.voters().contains(member)) {
+                if (registered.getIsLearner()) {
+                    pendingSteps.add(new Step(Kind.PROMOTE, member));
                 }
             } else if (isConnected(member)) {
-                if (!present.learners().contains(member)) {
-                    steps.add(new Step(Kind.ADD_LEARNER, member));
-                } else if (!listed.getIsLearner() && isInSync(member)) {
-                    steps.add(new Step(Kind.PROMOTE, member));
+                if (!configuration.learners().contains(member)) {
+                    pendingSteps.add(new Step(Kind.ADD_LEARNER, member));
+                } else if (!registered.getIsLearner() && isInSync(member)) {
+                    pendingSteps.add(new Step(Kind.PROMOTE, member));
                 }
             }
         }
-        return steps;
+        return pendingSteps;
     }
 
     private void repair(Step step) {
@@ -321,9 +322,9 @@ public final class MembershipKeeper {
             }
             long term = consensus.status().term();
             apply(step);
-            Member listed = registry.find(step.member().value());
-            if (step.kind() == Kind.PROMOTE && listed != null && listed.getIsLearner()) {
-                var _ = record(MemberChange.Kind.PROMOTE, step.member(), term);
+            Member registered = registry.find(step.member().value());
+            if (step.kind() == Kind.PROMOTE && registered != null && registered.getIsLearner()) {
+                var _ = recordChange(MemberChange.Kind.PROMOTE, step.member(), term);
             }
         } catch (CompletionException e) {
             if (!step.equals(lastFailed)) {
@@ -356,7 +357,8 @@ public final class MembershipKeeper {
     /** Returns whether this member is the leader and the learner has nearly all of its log. */
     boolean isInSync(MemberId learner) {
         return consensus.status().leading()
-                && membership.logEnd(learner) >= IN_SYNC * consensus.status().committedIndex();
+                && membership.logEnd(learner)
+                        >= READY_FRACTION * consensus.status().committedIndex();
     }
 
     /**
@@ -385,12 +387,12 @@ public final class MembershipKeeper {
 
     /** Waits for at most one election timeout. Throws like a failed change if leadership is lost meanwhile. */
     private boolean await(BooleanSupplier condition) {
-        long deadline = System.nanoTime() + electionTimeout.toNanos();
+        long deadlineNanos = System.nanoTime() + electionTimeout.toNanos();
         while (!condition.getAsBoolean()) {
             if (!consensus.status().leading()) {
                 throw new CompletionException(new MembershipException(MembershipFailure.NOT_LEADER, "not the leader"));
             }
-            if (System.nanoTime() - deadline > 0) {
+            if (System.nanoTime() - deadlineNanos > 0) {
                 return false;
             }
             LockSupport.parkNanos(POLL_NANOS);

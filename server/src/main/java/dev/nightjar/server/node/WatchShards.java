@@ -21,47 +21,47 @@ import java.util.function.Consumer;
  * <p>A shard's tasks are scheduled as timers, so they run after the event loop's queued responses and ready sockets. A
  * key with many watchers therefore does not delay the writes to it.
  */
-final class WatchLoops {
+final class WatchShards {
     private final WatchableStore watches;
     private final Executor history;
-    private final Consumer<Throwable> failed;
+    private final Consumer<Throwable> onFailure;
     private final IdentityHashMap<EventLoop, WatchShard> shards = new IdentityHashMap<>();
 
     /**
      * @param history runs the history scans of unsynced watchers
-     * @param failed receives the failure of a shard's task; the member must then stop, because the shard could lose
+     * @param onFailure receives the failure of a shard's task; the member must then stop, because the shard could lose
      *     events silently
      */
-    WatchLoops(WatchableStore watches, Executor history, Consumer<Throwable> failed) {
+    WatchShards(WatchableStore watches, Executor history, Consumer<Throwable> onFailure) {
         this.watches = watches;
         this.history = history;
-        this.failed = failed;
+        this.onFailure = onFailure;
     }
 
     /** Creates the shard of an event loop. All shards must be created before the first client connects. */
-    void open(EventLoop loop) {
+    void open(EventLoop eventLoop) {
         WatchEnvironment environment = new WatchEnvironment(
-                task -> loop.execute(() -> later(loop, task, 0)),
+                task -> eventLoop.execute(() -> schedule(eventLoop, task, 0)),
                 history,
-                (task, delayNanos) -> later(loop, task, delayNanos),
+                (task, delayNanos) -> schedule(eventLoop, task, delayNanos),
                 System::nanoTime,
                 new SplittableRandom());
-        shards.put(loop, watches.openShard(environment));
+        shards.put(eventLoop, watches.openShard(environment));
     }
 
-    WatchShard of(EventLoop loop) {
-        return Objects.requireNonNull(shards.get(loop), "not an event loop of this server");
+    WatchShard get(EventLoop eventLoop) {
+        return Objects.requireNonNull(shards.get(eventLoop), "not an event loop of this server");
     }
 
-    private void later(EventLoop loop, Runnable task, long delayNanos) {
-        var _ = loop.schedule(() -> runOrFail(task), delayNanos, TimeUnit.NANOSECONDS);
+    private void schedule(EventLoop eventLoop, Runnable task, long delayNanos) {
+        var _ = eventLoop.schedule(() -> runOrFail(task), delayNanos, TimeUnit.NANOSECONDS);
     }
 
     private void runOrFail(Runnable task) {
         try {
             task.run();
         } catch (RuntimeException | Error e) {
-            failed.accept(e);
+            onFailure.accept(e);
         }
     }
 }

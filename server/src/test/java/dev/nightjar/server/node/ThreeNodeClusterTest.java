@@ -35,7 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(300)
 @Tag("full")
-final class ThreeMembersTest {
+final class ThreeNodeClusterTest {
     private static final int WRITES = 300;
     private static final int ROUNDS = 4;
 
@@ -43,12 +43,12 @@ final class ThreeMembersTest {
     Path directory;
 
     private final Queue<String> acknowledged = new ConcurrentLinkedQueue<>();
-    private final Queue<String> refused = new ConcurrentLinkedQueue<>();
+    private final Queue<String> failed = new ConcurrentLinkedQueue<>();
     private final Queue<String> missing = new ConcurrentLinkedQueue<>();
     private final AtomicInteger reads = new AtomicInteger();
-    private volatile boolean over;
+    private volatile boolean finished;
 
-    private static CompletableFuture<Result> put(ThreeMembers cluster, MemberId member, String key) {
+    private static CompletableFuture<Result> put(ThreeNodeCluster cluster, MemberId member, String key) {
         PutRequest request =
                 PutRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)).build();
         CompletableFuture<Result> result = new CompletableFuture<>();
@@ -64,9 +64,9 @@ final class ThreeMembersTest {
     }
 
     /** Asserts that all members have the same keys, each written once, including all acknowledged ones. */
-    private void requireAgreement(ThreeMembers cluster) {
-        List<String> contents = cluster.contents(ThreeMembers.ALL.getFirst());
-        for (MemberId member : ThreeMembers.ALL) {
+    private void assertAgreement(ThreeNodeCluster cluster) {
+        List<String> contents = cluster.contents(ThreeNodeCluster.ALL.getFirst());
+        for (MemberId member : ThreeNodeCluster.ALL) {
             assertThat(cluster.contents(member)).isEqualTo(contents);
         }
         assertThat(contents).allMatch(key -> key.endsWith(" v1"));
@@ -76,53 +76,55 @@ final class ThreeMembersTest {
 
     @Test
     void writes_to_all_members_are_applied_once_in_the_same_order() throws Exception {
-        try (ThreeMembers cluster = new ThreeMembers(directory)) {
+        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
             List<CompletableFuture<Result>> results = new ArrayList<>();
             for (int i = 0; i < WRITES; i++) {
-                for (MemberId member : ThreeMembers.ALL) {
+                for (MemberId member : ThreeNodeCluster.ALL) {
                     String key = "m" + member + "-" + i;
                     results.add(put(cluster, member, key));
                     acknowledged.add(key);
                 }
             }
             assertThat(results.stream().map(CompletableFuture::join)).allMatch(Result.Put.class::isInstance);
-            requireAgreement(cluster);
+            assertAgreement(cluster);
             assertThat(cluster.contents(new MemberId(1))).hasSize(3 * WRITES);
         }
     }
 
     @Test
     void defragmentation_without_a_quorum_does_not_wait_for_a_leader() throws Exception {
-        try (ThreeMembers cluster = new ThreeMembers(directory)) {
-            MemberId alone = ThreeMembers.ALL.getFirst();
+        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
+            MemberId alone = ThreeNodeCluster.ALL.getFirst();
             assertThat(put(cluster, alone, "before").join()).isInstanceOf(Result.Put.class);
-            ThreeMembers.ALL.stream().filter(member -> !member.equals(alone)).forEach(cluster::stop);
-            ThreeMembers.await(() -> !cluster.node(alone).leaderKnown());
+            ThreeNodeCluster.ALL.stream()
+                    .filter(member -> !member.equals(alone))
+                    .forEach(cluster::stop);
+            ThreeNodeCluster.await(() -> !cluster.node(alone).leaderKnown());
             CompletableFuture<Result> waiting = put(cluster, alone, "after");
             CompletableFuture<String> defragmented = new CompletableFuture<>();
-            cluster.node(alone).defragment(problem -> defragmented.complete(String.valueOf(problem)));
+            cluster.node(alone).defragment(failure -> defragmented.complete(String.valueOf(failure)));
             assertThat(defragmented.join()).isEqualTo("null");
             assertThat(waiting).isNotDone();
         }
     }
 
-    private void write(ThreeMembers cluster, MemberId member, int client, int number) {
+    private void write(ThreeNodeCluster cluster, MemberId member, int client, int number) {
         String key = "m" + member + "-" + client + "-" + number;
         var _ = put(cluster, member, key).thenAccept(result -> {
             if (result instanceof Result.Failed(ApiError error)) {
-                refused.add(key + ": " + error);
+                failed.add(key + ": " + error);
             } else {
                 acknowledged.add(key);
-                read(cluster, ThreeMembers.ALL.get(number % 3), key);
+                read(cluster, ThreeNodeCluster.ALL.get(number % 3), key);
             }
-            if (!over && cluster.running(member) != null) {
+            if (!finished && cluster.running(member) != null) {
                 write(cluster, member, client, number + 1);
             }
         });
     }
 
     /** Checks that a linearizable read sees an acknowledged key. */
-    private void read(ThreeMembers cluster, MemberId member, String key) {
+    private void read(ThreeNodeCluster cluster, MemberId member, String key) {
         Node node = cluster.running(member);
         if (node != null) {
             EventLoop loop = cluster.loop(member);
@@ -138,7 +140,7 @@ final class ThreeMembersTest {
         }
     }
 
-    private void beginLoad(ThreeMembers cluster, MemberId member) {
+    private void startLoad(ThreeNodeCluster cluster, MemberId member) {
         for (int client = 0; client < 4; client++) {
             write(cluster, member, client, acknowledged.size() * 1000);
         }
@@ -146,14 +148,14 @@ final class ThreeMembersTest {
 
     private void awaitWrites(String from) {
         long before = acknowledged.stream().filter(key -> key.startsWith(from)).count();
-        ThreeMembers.await(
+        ThreeNodeCluster.await(
                 () -> acknowledged.stream().filter(key -> key.startsWith(from)).count() > before + 20);
     }
 
     @Test
     void no_write_fails_when_the_leader_is_partitioned() throws Exception {
-        try (ThreeMembers cluster = new ThreeMembers(directory)) {
-            ThreeMembers.ALL.forEach(member -> beginLoad(cluster, member));
+        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
+            ThreeNodeCluster.ALL.forEach(member -> startLoad(cluster, member));
             for (int round = 0; round < ROUNDS; round++) {
                 MemberId leader = cluster.awaitLeader(null);
                 cluster.network.isolate(leader);
@@ -162,11 +164,11 @@ final class ThreeMembersTest {
                 cluster.network.heal();
                 awaitWrites("m" + leader);
             }
-            over = true;
-            ThreeMembers.await(() -> ThreeMembers.ALL.stream()
+            finished = true;
+            ThreeNodeCluster.await(() -> ThreeNodeCluster.ALL.stream()
                     .allMatch(member -> cluster.node(member).pendingWrites() == 0));
-            requireAgreement(cluster);
-            assertThat(refused).isEmpty();
+            assertAgreement(cluster);
+            assertThat(failed).isEmpty();
             assertThat(missing).isEmpty();
             assertThat(reads.get()).isPositive();
         }
@@ -175,22 +177,22 @@ final class ThreeMembersTest {
     @Test
     void stopping_a_member_does_not_fail_writes_to_the_others() throws Exception {
         Random random = new Random();
-        try (ThreeMembers cluster = new ThreeMembers(directory)) {
-            ThreeMembers.ALL.forEach(member -> beginLoad(cluster, member));
+        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
+            ThreeNodeCluster.ALL.forEach(member -> startLoad(cluster, member));
             for (int round = 0; round < ROUNDS; round++) {
                 MemberId leader = cluster.awaitLeader(null);
-                MemberId stopped = random.nextInt(3) > 0 ? leader : ThreeMembers.ALL.get(random.nextInt(3));
+                MemberId stopped = random.nextInt(3) > 0 ? leader : ThreeNodeCluster.ALL.get(random.nextInt(3));
                 cluster.stop(stopped);
                 awaitWrites("m" + cluster.awaitLeader(stopped));
                 cluster.start(stopped);
-                beginLoad(cluster, stopped);
+                startLoad(cluster, stopped);
                 awaitWrites("m" + stopped);
             }
-            over = true;
-            ThreeMembers.await(() -> ThreeMembers.ALL.stream()
+            finished = true;
+            ThreeNodeCluster.await(() -> ThreeNodeCluster.ALL.stream()
                     .allMatch(member -> cluster.node(member).pendingWrites() == 0));
-            requireAgreement(cluster);
-            assertThat(refused).allMatch(failure -> failure.endsWith(": " + ApiError.STOPPED));
+            assertAgreement(cluster);
+            assertThat(failed).allMatch(failure -> failure.endsWith(": " + ApiError.STOPPED));
             assertThat(missing).isEmpty();
         }
     }

@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** A scheduler whose clock a test advances. */
-public final class ManualSchedule extends AbstractExecutorService implements ScheduledExecutorService {
+public final class ManualScheduler extends AbstractExecutorService implements ScheduledExecutorService {
     private static final long ONCE = -1;
 
     private record Task(long dueMillis, long everyMillis, Runnable work) {}
@@ -59,7 +59,7 @@ public final class ManualSchedule extends AbstractExecutorService implements Sch
 
     private ScheduledFuture<?> add(long delayMillis, long everyMillis, Runnable work) {
         tasks.add(new Task(nowMillis + delayMillis, everyMillis, work));
-        return new Unused();
+        return new DummyFuture();
     }
 
     @Override
@@ -113,8 +113,8 @@ public final class ManualSchedule extends AbstractExecutorService implements Sch
         return true;
     }
 
-    private static final class Unused extends FutureTask<Object> implements ScheduledFuture<Object> {
-        Unused() {
+    private static final class DummyFuture extends FutureTask<Object> implements ScheduledFuture<Object> {
+        DummyFuture() {
             super(() -> new Object());
         }
 

@@ -22,23 +22,23 @@ import java.util.function.UnaryOperator;
  * An in-process peer network in which each direction of a link can be cut. Requests and responses on a cut link are
  * dropped silently.
  */
-public final class LoopbackPeers {
+public final class LoopbackNetwork {
     private final Map<MemberId, Port> ports = new ConcurrentHashMap<>();
     private final Set<Link> cut = ConcurrentHashMap.newKeySet();
-    private final Map<MemberId, UnaryOperator<ByteBuffer>> changes = new ConcurrentHashMap<>();
+    private final Map<MemberId, UnaryOperator<ByteBuffer>> rewriters = new ConcurrentHashMap<>();
 
     /** One direction between two members. */
     private record Link(MemberId from, MemberId to) {}
 
     /** Connects a member that is about to start. */
-    public PeerNetwork of(MemberId self) {
+    public PeerNetwork connect(MemberId self) {
         Port port = new Port(self);
         ports.put(self, port);
         return port;
     }
 
     /** Disconnects a member that has stopped. */
-    public void unplug(MemberId member) {
+    public void disconnect(MemberId member) {
         ports.remove(member);
     }
 
@@ -51,14 +51,14 @@ public final class LoopbackPeers {
     }
 
     /** Rewrites all further requests to a member. */
-    public void change(MemberId to, UnaryOperator<ByteBuffer> change) {
-        changes.put(to, change);
+    public void rewrite(MemberId to, UnaryOperator<ByteBuffer> rewrite) {
+        rewriters.put(to, rewrite);
     }
 
     /** Removes all faults. */
     public void heal() {
         cut.clear();
-        changes.clear();
+        rewriters.clear();
     }
 
     private void deliver(MemberId from, MemberId to, Runnable arrival) {
@@ -79,28 +79,29 @@ public final class LoopbackPeers {
 
         @Override
         public CompletableFuture<ByteBuffer> send(
-                MemberId target, PeerLane lane, ByteBuffer request, Duration timeout) {
-            CompletableFuture<ByteBuffer> answer = new CompletableFuture<>();
+                MemberId target, PeerLane channel, ByteBuffer request, Duration timeout) {
+            CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
             deliver(self, target, () -> {
                 Port port = ports.get(target);
                 if (port == null) {
-                    answer.completeExceptionally(failure(PeerException.Reason.UNREACHABLE));
+                    response.completeExceptionally(failure(PeerException.Reason.UNREACHABLE));
                     return;
                 }
-                var _ = port.handler(lane)
+                var _ = port.handler(channel)
                         .handle(
                                 self,
-                                changes.getOrDefault(target, UnaryOperator.identity())
+                                rewriters
+                                        .getOrDefault(target, UnaryOperator.identity())
                                         .apply(request))
-                        .whenComplete((bytes, refusal) -> deliver(target, self, () -> {
-                            if (refusal == null) {
-                                answer.complete(bytes);
+                        .whenComplete((bytes, error) -> deliver(target, self, () -> {
+                            if (error == null) {
+                                response.complete(bytes);
                             } else {
-                                answer.completeExceptionally(failure(PeerException.Reason.REFUSED));
+                                response.completeExceptionally(failure(PeerException.Reason.REFUSED));
                             }
                         }));
             });
-            return answer.orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
+            return response.orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
                     .exceptionallyCompose(failure -> CompletableFuture.failedFuture(
                             failure instanceof PeerException ? failure : failure(PeerException.Reason.LOST)));
         }
@@ -109,22 +110,23 @@ public final class LoopbackPeers {
             return new PeerException(reason, "no response", null);
         }
 
-        private synchronized PeerHandler handler(PeerLane lane) {
+        private synchronized PeerHandler handler(PeerLane channel) {
             return handlers.getOrDefault(
-                    lane, (from, request) -> CompletableFuture.failedFuture(new IllegalStateException("no handler")));
+                    channel,
+                    (from, request) -> CompletableFuture.failedFuture(new IllegalStateException("no handler")));
         }
 
         @Override
-        public synchronized void serve(PeerLane lane, PeerHandler handler) {
-            handlers.put(lane, handler);
+        public synchronized void serve(PeerLane channel, PeerHandler handler) {
+            handlers.put(channel, handler);
         }
 
         @Override
         public long connectedSinceNanos(MemberId member) {
-            boolean isWhole = ports.containsKey(member)
+            boolean connected = ports.containsKey(member)
                     && !cut.contains(new Link(self, member))
                     && !cut.contains(new Link(member, self));
-            return isWhole ? openedNanos : 0;
+            return connected ? openedNanos : 0;
         }
 
         @Override

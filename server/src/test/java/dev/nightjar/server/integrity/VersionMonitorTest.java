@@ -12,7 +12,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.cluster.ClusterVersion;
 import dev.nightjar.server.node.Node;
-import dev.nightjar.server.node.ThreeMembers;
+import dev.nightjar.server.node.ThreeNodeCluster;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.TreeMap;
@@ -23,31 +23,31 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Simulates a cluster of mixed versions by letting the members report versions that do not exist. */
 @Timeout(120)
-class VersionKeeperTest {
+class VersionMonitorTest {
     @TempDir
     Path directory;
 
-    private final Map<MemberId, VersionKeeper> keepers = new TreeMap<>();
+    private final Map<MemberId, VersionKeeper> monitors = new TreeMap<>();
 
-    private void run(ThreeMembers cluster, MemberId member, String version) {
-        keepers.put(member, new VersionKeeper(cluster.node(member), version));
+    private void runVersion(ThreeNodeCluster cluster, MemberId member, String version) {
+        monitors.put(member, new VersionKeeper(cluster.node(member), version));
     }
 
     /** Runs one check on every member and waits for the leader's queries to finish. */
-    private void look() {
-        for (VersionKeeper keeper : keepers.values()) {
-            boolean _ = keeper.look().handle((_, silence) -> silence == null).join();
+    private void checkAll() {
+        for (VersionKeeper monitor : monitors.values()) {
+            boolean _ = monitor.check().handle((_, failure) -> failure == null).join();
         }
     }
 
-    private static ClusterVersion version(ThreeMembers cluster, MemberId member) {
+    private static ClusterVersion version(ThreeNodeCluster cluster, MemberId member) {
         return cluster.node(member).registries().version();
     }
 
-    private void awaitVersion(ThreeMembers cluster, String version) {
-        ThreeMembers.await(() -> {
-            look();
-            return ThreeMembers.ALL.stream()
+    private void awaitVersion(ThreeNodeCluster cluster, String version) {
+        ThreeNodeCluster.await(() -> {
+            checkAll();
+            return ThreeNodeCluster.ALL.stream()
                     .allMatch(member -> version(cluster, member).current().equals(version));
         });
     }
@@ -67,25 +67,25 @@ class VersionKeeperTest {
 
     @Test
     void upgrade_and_downgrade_complete_with_the_last_member() throws Exception {
-        try (ThreeMembers cluster = new ThreeMembers(directory)) {
-            MemberId last = ThreeMembers.ALL.getLast();
-            ThreeMembers.ALL.forEach(member -> run(cluster, member, "3.8.1"));
-            run(cluster, last, "3.7.3");
-            look();
+        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
+            MemberId last = ThreeNodeCluster.ALL.getLast();
+            ThreeNodeCluster.ALL.forEach(member -> runVersion(cluster, member, "3.8.1"));
+            runVersion(cluster, last, "3.7.3");
+            checkAll();
             assertThat(version(cluster, last).full()).isEqualTo("3.7.0");
-            run(cluster, last, "3.9.0");
+            runVersion(cluster, last, "3.9.0");
             awaitVersion(cluster, "3.8");
 
             downgrade(cluster.node(last), "3.7");
             awaitVersion(cluster, "3.7");
-            ThreeMembers.ALL.forEach(member -> run(cluster, member, "3.7.4"));
-            run(cluster, last, "3.8.0");
-            look();
+            ThreeNodeCluster.ALL.forEach(member -> runVersion(cluster, member, "3.7.4"));
+            runVersion(cluster, last, "3.8.0");
+            checkAll();
             assertThat(version(cluster, last).isLowered()).isTrue();
-            run(cluster, last, "3.7.3");
-            ThreeMembers.await(() -> {
-                look();
-                return ThreeMembers.ALL.stream()
+            runVersion(cluster, last, "3.7.3");
+            ThreeNodeCluster.await(() -> {
+                checkAll();
+                return ThreeNodeCluster.ALL.stream()
                         .noneMatch(member -> version(cluster, member).isLowered());
             });
             assertThat(version(cluster, last).current()).isEqualTo("3.7");
@@ -94,12 +94,12 @@ class VersionKeeperTest {
 
     @Test
     void member_older_than_the_cluster_version_stops() throws Exception {
-        try (ThreeMembers cluster = new ThreeMembers(directory)) {
-            ThreeMembers.ALL.forEach(member -> run(cluster, member, "3.8.0"));
+        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
+            ThreeNodeCluster.ALL.forEach(member -> runVersion(cluster, member, "3.8.0"));
             awaitVersion(cluster, "3.8");
-            MemberId old = ThreeMembers.ALL.getFirst();
-            run(cluster, old, "3.7.3");
-            look();
+            MemberId old = ThreeNodeCluster.ALL.getFirst();
+            runVersion(cluster, old, "3.7.3");
+            checkAll();
             assertThat(cluster.node(old).stopped().join())
                     .hasMessage("invalid downgrade; server version is lower than determined cluster version:"
                             + " server version 3.7.3, cluster version 3.8.0");
