@@ -15,7 +15,6 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -147,7 +146,7 @@ public abstract class PendingWrite {
 
     /** Fails writes from any thread, with one task per event loop. */
     static void failAll(List<PendingWrite> writes, ApiError error) {
-        Map<Executor, List<PendingWrite>> groups = new IdentityHashMap<>();
+        IdentityHashMap<Executor, List<PendingWrite>> groups = new IdentityHashMap<>();
         for (PendingWrite write : writes) {
             groups.computeIfAbsent(write.eventLoop, _ -> new ArrayList<>()).add(write);
         }

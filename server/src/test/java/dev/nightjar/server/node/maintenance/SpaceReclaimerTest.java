@@ -28,6 +28,11 @@ class SpaceReclaimerTest {
     private DiskReserve reserve;
     private SpaceReclaimer reclaimer;
 
+    @BeforeEach
+    void setUp() throws IOException {
+        create(100);
+    }
+
     private void create(long storeMebibytes) throws IOException {
         storeBytes = storeMebibytes * MEBIBYTE;
         reserve = new DiskReserve(directory.resolve("reserve"), () -> usableBytes, () -> Long.MAX_VALUE);
@@ -67,9 +72,7 @@ class SpaceReclaimerTest {
     }
 
     @Test
-    void one_snapshot_is_taken_each_time_the_store_halves() throws IOException {
-        create(100);
-
+    void one_snapshot_is_taken_each_time_the_store_halves() {
         assertThat(snapshotsAt(51)).isZero();
         assertThat(snapshotsAt(50)).isEqualTo(1);
         assertThat(snapshotsAt(50)).isEqualTo(1);
@@ -78,17 +81,13 @@ class SpaceReclaimerTest {
     }
 
     @Test
-    void shrinkage_is_measured_from_the_peak_size() throws IOException {
-        create(100);
-
+    void shrinkage_is_measured_from_the_peak_size() {
         assertThat(snapshotsAt(300)).isZero();
         assertThat(snapshotsAt(150)).isEqualTo(1);
     }
 
     @Test
-    void snapshot_waits_for_the_segment_merge() throws IOException {
-        create(100);
-
+    void snapshot_waits_for_the_segment_merge() {
         merging = true;
         assertThat(snapshotsAt(10)).isZero();
 
@@ -97,17 +96,14 @@ class SpaceReclaimerTest {
     }
 
     @Test
-    void small_gain_does_not_trigger_a_snapshot() throws IOException {
-        create(100);
-
+    void small_gain_does_not_trigger_a_snapshot() {
         assertThat(snapshotsAt(16)).isEqualTo(1);
         assertThat(snapshotsAt(1)).isEqualTo(1);
         assertThat(snapshotsAt(0)).isEqualTo(2);
     }
 
     @Test
-    void failed_snapshot_is_retried_after_a_backoff() throws IOException {
-        create(100);
+    void failed_snapshot_is_retried_after_a_backoff() {
         result = CompletableFuture.failedFuture(new IOException("No space left on device"));
         assertThat(snapshotsAt(40)).isEqualTo(1);
         for (int second = 0; second < SpaceReclaimer.BACKOFF_SECONDS; second++) {
@@ -120,8 +116,7 @@ class SpaceReclaimerTest {
     }
 
     @Test
-    void snapshots_do_not_overlap() throws IOException {
-        create(100);
+    void snapshots_do_not_overlap() {
         result = new CompletableFuture<>();
         assertThat(snapshotsAt(50)).isEqualTo(1);
         assertThat(snapshotsAt(10)).isEqualTo(1);
