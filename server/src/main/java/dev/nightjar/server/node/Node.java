@@ -225,7 +225,7 @@ public final class Node implements AutoCloseable {
         events = new NodeEvents(
                 self, lessor, maintenance, start -> files.peerIdentities().onTermStarted(start), stopped);
         watches = new WatchableStore(store.changes(), settings.watchLimits(), observers.watch());
-        watchShards = new WatchShards(watches, threads.history(), events::failed);
+        watchShards = new WatchShards(watches, threads.history(), events::onError);
         Applier applier = new Applier(store, watches, registries, responseBudget, observers.apply());
         counts = applier.counts();
         var pending = new PendingProposals(self, ThreadLocalRandom.current().nextLong(), responseBudget);
@@ -233,7 +233,7 @@ public final class Node implements AutoCloseable {
 
         // Raft. Entries are applied from here on.
         consensus = files.startLog(members, stateMachine, new EngineTransport(network));
-        identityCheck = new IdentityCheck(self, files.peerIdentities(), members, events::leader, events::failed);
+        identityCheck = new IdentityCheck(self, files.peerIdentities(), members, events::leader, events::onError);
         queries = new PeerQueries(network);
         watchdog = new Watchdog(self, consensus, queries, files.reserve()::isFull, election);
 
@@ -301,7 +301,7 @@ public final class Node implements AutoCloseable {
                 .addKeyValue("remedy", Corruption.REMEDY)
                 .log("found corrupt data; stopping this member");
         var _ = threads.ticker()
-                .schedule(() -> events.failed(cause), CORRUPTION_STOP_DELAY_MILLIS, TimeUnit.MILLISECONDS);
+                .schedule(() -> events.onError(cause), CORRUPTION_STOP_DELAY_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     // ---- Life cycle

@@ -69,7 +69,7 @@ final class NodeEvents implements NodeStateMachine.Listener {
     }
 
     @Override
-    public void leaderChanged(ConsensusStatus status) {
+    public void onLeaderChange(ConsensusStatus status) {
         MemberId previous = leadership.leader();
         MemberId leader = status.leader();
         if (leader != null && !leader.equals(previous)) {
@@ -95,7 +95,7 @@ final class NodeEvents implements NodeStateMachine.Listener {
     }
 
     @Override
-    public void failed(Throwable failure) {
+    public void onError(Throwable failure) {
         if (!stopped.isDone()) {
             Throwable cause = MemberLostException.wrapIfDataLoss(failure);
             // Log first, because the process may exit as soon as the future completes.

@@ -51,10 +51,10 @@ final class NodeStateMachine implements StateMachine {
         /** The first command of a term is about to be applied. */
         default void onTermStarted(PeerIdentities.TermStart start) {}
 
-        void leaderChanged(ConsensusStatus status);
+        void onLeaderChange(ConsensusStatus status);
 
         /** Raft or the state machine has failed, and the member must stop. */
-        void failed(Throwable cause);
+        void onError(Throwable cause);
     }
 
     private final MvccStore store;
@@ -212,11 +212,11 @@ final class NodeStateMachine implements StateMachine {
 
     @Override
     public void leaderChanged(ConsensusStatus status) {
-        listener.leaderChanged(status);
+        listener.onLeaderChange(status);
     }
 
     @Override
     public void failed(Throwable cause) {
-        listener.failed(cause);
+        listener.onError(cause);
     }
 }

@@ -56,7 +56,7 @@ final class NodeEventsTest {
     }
 
     private long changesAfter(long term, @Nullable MemberId leader) {
-        events.leaderChanged(new ConsensusStatus(term, leader, ONE.equals(leader), false, 0, 0, 0));
+        events.onLeaderChange(new ConsensusStatus(term, leader, ONE.equals(leader), false, 0, 0, 0));
         return events.leaderChanges();
     }
 

@@ -95,10 +95,10 @@ final class NodeStateMachineTest {
         }
 
         @Override
-        public void leaderChanged(ConsensusStatus status) {}
+        public void onLeaderChange(ConsensusStatus status) {}
 
         @Override
-        public void failed(Throwable cause) {}
+        public void onError(Throwable cause) {}
     }
 
     private record LogEntry(

@@ -56,7 +56,8 @@ public final class Proposer {
     /**
      * Creates the proposer and starts to accept entries that other members forward.
      *
-     * @param leaseClock see {@link Lessor#timestamp}
+     * @param leaseClock returns the timestamp for an entry of a term, see
+     *     {@link dev.nightjar.core.lease.Lessor#timestamp}
      * @param callbackExecutor runs failure callbacks
      */
     public Proposer(
