@@ -11,7 +11,6 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.GrpcProxy;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.WatchCall;

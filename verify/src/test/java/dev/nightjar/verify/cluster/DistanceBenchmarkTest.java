@@ -10,7 +10,6 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.verify.driver.ApiClient;
-import dev.nightjar.verify.driver.DelayingRelay;
 import dev.nightjar.verify.driver.Ports;
 import dev.nightjar.verify.driver.RenewalCall;
 import dev.nightjar.verify.driver.ServerKind;

@@ -51,7 +51,7 @@ public final class Cluster implements AutoCloseable {
         this.kind = kind;
         this.directory = directory;
         this.flags = flags;
-        lines = isBreakable && ProcessSockets.areKnown() ? new PeerLines() : null;
+        lines = isBreakable && PeerLines.isSupported() ? new PeerLines() : null;
         hasDisks = isBreakable && SmallDisk.isPossible();
     }
 
@@ -137,7 +137,10 @@ public final class Cluster implements AutoCloseable {
         return next.advertisedUrl;
     }
 
-    /** Starts a member that the cluster knows by {@link #nextPeerUrl} already, and waits until it serves; returns its number. */
+    /**
+     * Starts a member that the cluster knows by {@link #nextPeerUrl} already, and waits until it serves; returns its
+     * number.
+     */
     public int join() {
         int joining = prepareToJoin();
         finishJoining(joining);
@@ -157,8 +160,8 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * Starts a member that has not served yet, and waits until it does. It ends if nobody answers it in time, as on a busy
-     * machine; then it is started again.
+     * Starts a member that has not served yet, and waits until it does. It ends if nobody answers it in time, as on a
+     * busy machine; then it is started again.
      */
     public void finishJoining(int member) {
         ServerUnderTest server = server(member);

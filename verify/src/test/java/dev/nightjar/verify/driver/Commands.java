@@ -12,6 +12,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /** Runs programs to their end; any thread. */
@@ -19,7 +21,20 @@ public final class Commands {
     /** How a program ended and what it printed. */
     public record Result(int exitCode, String output, String errors) {}
 
+    private static final Set<Process> RUNNING = ConcurrentHashMap.newKeySet();
+
+    static {
+        Runtime.getRuntime()
+                .addShutdownHook(new Thread(() -> RUNNING.forEach(Process::destroyForcibly), "leftover processes"));
+    }
+
     private Commands() {}
+
+    /** Kills {@code process} when this JVM exits, in case a test ends without closing it. */
+    public static void destroyOnJvmExit(Process process) {
+        RUNNING.add(process);
+        var _ = process.onExit().thenAccept(RUNNING::remove);
+    }
 
     /** Runs a program that must succeed; returns what it printed on standard output. */
     public static String run(Path directory, Duration limit, List<String> command) {
@@ -48,7 +63,7 @@ public final class Commands {
                 builder.environment().keySet().removeIf(name -> name.startsWith("ETCDCTL_"));
                 builder.environment().putAll(environment);
                 Process process = start(builder);
-                Leftovers.register(process);
+                destroyOnJvmExit(process);
                 boolean ended = process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS);
                 if (!ended) {
                     process.destroyForcibly().waitFor();

@@ -111,7 +111,7 @@ final class LocalFollower extends ServerUnderTest {
     }
 
     @Override
-    List<String> program() {
+    protected List<String> program() {
         throw new UnsupportedOperationException("there is no process");
     }
 

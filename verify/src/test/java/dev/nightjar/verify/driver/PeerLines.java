@@ -10,12 +10,15 @@ import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -23,11 +26,12 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 
 /**
- * The lines between the members of a cluster, for tests that cut them, each way on its own. What is said on a line that is
- * cut waits in it, as in a network that sends again what was lost, and arrives when the line is whole. Two threads for
- * each connection; its methods are for any thread.
+ * The lines between the members of a cluster, for tests that cut them, each way on its own. What is said on a line that
+ * is cut waits in it, as in a network that sends again what was lost, and arrives when the line is whole. Two threads
+ * for each connection; its methods are for any thread.
  *
  * <pre>
  * m0 --> port for m2 --> m2        everybody reaches m2 through the same port:
@@ -43,7 +47,9 @@ public final class PeerLines implements AutoCloseable {
 
     private final List<ServerUnderTest> members = new CopyOnWriteArrayList<>();
 
-    /** Replaced under the lock of this, where those wait who speak on a line that is cut; read by all others without. */
+    /**
+     * Replaced under the lock of this, where those wait who speak on a line that is cut; read by all others without.
+     */
     private volatile Set<Way> cut = Set.of();
 
     private final Map<Way, Duration> delays = new ConcurrentHashMap<>();
@@ -51,6 +57,11 @@ public final class PeerLines implements AutoCloseable {
     private record Way(int from, int to) {}
 
     PeerLines() {}
+
+    /** Returns whether connections can be attributed to processes on this machine. */
+    static boolean isSupported() {
+        return ProcessSockets.areKnown();
+    }
 
     /** Opens the port through which the others reach a member that listens at {@code peerPort}; returns its number. */
     synchronized int lead(int member, int peerPort) {
@@ -121,7 +132,9 @@ public final class PeerLines implements AutoCloseable {
         }
     }
 
-    /** A connection needs both ways to begin. Where one is cut, the caller hears nothing, and then that it was in vain. */
+    /**
+     * A connection needs both ways to begin. Where one is cut, the caller hears nothing, and then that it was in vain.
+     */
     private void connect(Socket caller, int to, int peerPort) {
         int from = memberAt(caller);
         Way there = new Way(from, to);
@@ -230,5 +243,61 @@ public final class PeerLines implements AutoCloseable {
         }
         sockets.forEach(PeerLines::reset);
         heal();
+    }
+
+    /**
+     * Which process is at the other end of a connection on this machine. Linux only, by its {@code /proc}. Stateless.
+     */
+    private static final class ProcessSockets {
+        /** The same for IPv4 and for IPv6, which Java uses for both. */
+        private static final List<Path> TABLES = List.of(Path.of("/proc/net/tcp"), Path.of("/proc/net/tcp6"));
+
+        /** Columns of a table. */
+        private static final int LOCAL = 1;
+
+        private static final int REMOTE = 2;
+        private static final int INODE = 9;
+
+        private ProcessSockets() {}
+
+        static boolean areKnown() {
+            return Files.isReadable(TABLES.getFirst());
+        }
+
+        /** The name of the socket from which an accepted connection was dialled; nothing if it is closed already. */
+        static Optional<String> dialler(Socket accepted) throws IOException {
+            String local = port(accepted.getPort());
+            String remote = port(accepted.getLocalPort());
+            for (Path table : TABLES) {
+                for (String line : Files.readAllLines(table)) {
+                    if (line.contains(local) && line.contains(remote)) { // few of many are worth a closer look
+                        String[] columns = line.strip().split(" +", -1);
+                        if (columns[LOCAL].endsWith(local) && columns[REMOTE].endsWith(remote)) {
+                            return Optional.of("socket:[" + columns[INODE] + "]");
+                        }
+                    }
+                }
+            }
+            return Optional.empty();
+        }
+
+        private static String port(int number) {
+            return ":%04X".formatted(number);
+        }
+
+        /** Whether a process has a socket. */
+        static boolean holds(long pid, String socket) throws IOException {
+            try (Stream<Path> open = Files.list(Path.of("/proc/" + pid + "/fd"))) {
+                return open.anyMatch(file -> isLinkTo(file, socket));
+            }
+        }
+
+        private static boolean isLinkTo(Path file, String target) {
+            try {
+                return Files.readSymbolicLink(file).toString().equals(target);
+            } catch (IOException e) {
+                return false; // closed meanwhile
+            }
+        }
     }
 }

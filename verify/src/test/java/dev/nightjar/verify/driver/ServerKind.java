@@ -5,6 +5,7 @@
 package dev.nightjar.verify.driver;
 
 import dev.nightjar.verify.check.WatchChecks;
+import dev.nightjar.verify.driver.EtcdProcess.EtcdFollower;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;

@@ -44,7 +44,7 @@ public abstract class ServerUnderTest implements AutoCloseable {
     private @Nullable ProcessOutput output;
 
     /** @param flags of the server; those that begin with -D or -X are for a JVM, if there is one */
-    ServerUnderTest(Path directory, List<String> flags) {
+    protected ServerUnderTest(Path directory, List<String> flags) {
         this.directory = directory;
         this.dataDirectory = directory.resolve("data");
         this.flags = flags.stream().filter(flag -> !isForJava(flag)).toList();
@@ -55,7 +55,7 @@ public abstract class ServerUnderTest implements AutoCloseable {
         return flag.startsWith("-D") || flag.startsWith("-X");
     }
 
-    List<String> javaOptions() {
+    protected List<String> javaOptions() {
         return javaOptions;
     }
 
@@ -65,7 +65,7 @@ public abstract class ServerUnderTest implements AutoCloseable {
     }
 
     /** The program and those of its arguments that come before the flags of etcd. */
-    abstract List<String> program();
+    protected abstract List<String> program();
 
     /** Makes the process give back what it no longer needs, where a server needs to be asked. */
     public abstract void settleMemory();
@@ -121,7 +121,7 @@ public abstract class ServerUnderTest implements AutoCloseable {
                 environment.put("NIGHTJAR_JAVA_OPTS", String.join(" ", javaOptions));
             }
             Process started = builder.start();
-            Leftovers.register(started);
+            Commands.destroyOnJvmExit(started);
             process = started;
             output = new ProcessOutput(started, logFile());
         } catch (IOException e) {

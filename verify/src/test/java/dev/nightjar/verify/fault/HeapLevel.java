@@ -6,7 +6,6 @@ package dev.nightjar.verify.fault;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.verify.driver.ServerMemory;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import java.util.ArrayList;
 import java.util.Collections;

@@ -20,7 +20,6 @@ import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
-import dev.nightjar.verify.driver.ServerMemory;
 import dev.nightjar.verify.driver.WatchCall;
 import java.time.Duration;
 import java.util.ArrayDeque;

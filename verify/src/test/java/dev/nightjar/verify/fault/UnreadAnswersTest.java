@@ -15,7 +15,6 @@ import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.Members;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerKind;
-import dev.nightjar.verify.driver.ServerMemory;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.ManagedChannel;

@@ -7,7 +7,6 @@ package dev.nightjar.verify.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.verify.driver.Commands;
-import dev.nightjar.verify.driver.PublishedArtifacts;
 import dev.nightjar.verify.driver.ToolCache;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -32,8 +31,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Builds copies of the projects in {@code examples/} against the jars and POMs of this build. These are installed into a
- * repository under {@code target}, which is chained before the user's, so that the user's stays unchanged.
+ * Builds copies of the projects in {@code examples/} against the jars and POMs of this build. These are installed into
+ * a repository under {@code target}, which is chained before the user's, so that the user's stays unchanged.
  */
 @Tag(PublishedArtifacts.TAG)
 class ExamplesTest {

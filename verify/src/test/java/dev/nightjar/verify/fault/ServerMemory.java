@@ -2,17 +2,23 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.verify.driver;
+package dev.nightjar.verify.fault;
 
+import dev.nightjar.verify.driver.ServerUnderTest;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** What the system says a process holds in memory, in bytes; a value. */
+/**
+ * Memory usage of a server process as reported by {@code /proc}.
+ *
+ * @param residentBytes resident set size, including mapped files
+ * @param anonymousBytes resident anonymous memory, which excludes mapped files
+ */
 public record ServerMemory(long residentBytes, long anonymousBytes) {
-    /** {@code residentBytes} counts mapped files too; {@code anonymousBytes} is what the process itself asked for. */
+    /** Reads the current memory usage of a running server. */
     public static ServerMemory of(ServerUnderTest server) {
         try {
             List<String> lines = Files.readAllLines(Path.of("/proc/" + server.pid() + "/status"));
@@ -28,6 +34,6 @@ public record ServerMemory(long residentBytes, long anonymousBytes) {
                 .map(line -> line.substring(name.length()).replace("kB", "").strip())
                 .mapToLong(Long::parseLong)
                 .findFirst()
-                .orElseThrow(() -> new AssertionError("the system does not tell " + name));
+                .orElseThrow(() -> new AssertionError("process status has no field " + name));
     }
 }

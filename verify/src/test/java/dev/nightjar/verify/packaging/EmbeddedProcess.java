@@ -2,8 +2,11 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.verify.driver;
+package dev.nightjar.verify.packaging;
 
+import dev.nightjar.verify.driver.NightjarProcess;
+import dev.nightjar.verify.driver.ServerUnderTest;
+import dev.nightjar.verify.driver.ToolCache;
 import java.io.File;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -13,8 +16,8 @@ import java.util.spi.ToolProvider;
 import java.util.stream.Collectors;
 
 /**
- * A server from the shaded jar, in an application that has only that jar, SLF4J and an unconfigured Logback on its module
- * path. Owned by the test's thread.
+ * A server run from the shaded jar by a host application whose module path holds only that jar, SLF4J and an
+ * unconfigured Logback. Not thread-safe.
  */
 public final class EmbeddedProcess extends ServerUnderTest {
     private static final Path SOURCES = ToolCache.module().resolve("src/test/resources/host");
@@ -24,7 +27,7 @@ public final class EmbeddedProcess extends ServerUnderTest {
     }
 
     @Override
-    List<String> program() {
+    protected List<String> program() {
         String libraries = NightjarProcess.classPath().stream()
                 .filter(jar -> jar.getFileName().toString().matches("(slf4j-api|logback-core|logback-classic)-.*"))
                 .map(Path::toString)

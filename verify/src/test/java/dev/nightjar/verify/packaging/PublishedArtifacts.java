@@ -2,12 +2,16 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.verify.driver;
+package dev.nightjar.verify.packaging;
 
+import dev.nightjar.verify.driver.ToolCache;
 import java.nio.file.Path;
 import java.util.Objects;
 
-/** The files that this build would publish. They exist for tests with the tag {@value #TAG}; see verify/pom.xml. */
+/**
+ * Locates the artifacts that this build would publish. They exist only for tests tagged {@value #TAG}; see
+ * verify/pom.xml.
+ */
 public final class PublishedArtifacts {
     public static final String TAG = "packaged";
 
