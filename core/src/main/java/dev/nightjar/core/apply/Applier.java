@@ -91,10 +91,6 @@ public final class Applier {
     /** The highest revision compacted by the current batch, or -1. */
     private long compactingRevision = -1;
 
-    public Applier(MvccStore store, WatchableStore watches, Registries registries, ResponseBudget budget) {
-        this(store, watches, registries, budget, ApplyObserver.NONE);
-    }
-
     public Applier(
             MvccStore store,
             WatchableStore watches,

@@ -23,6 +23,7 @@ import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.auth.AuthRegistry;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,7 +47,7 @@ public enum AuthChange {
     ROLE_GRANT_PERMISSION(11, "AuthRoleGrantPermission", AuthRoleGrantPermissionRequest.parser()),
     ROLE_REVOKE_PERMISSION(12, "AuthRoleRevokePermission", AuthRoleRevokePermissionRequest.parser());
 
-    private static final AuthChange[] ALL = values();
+    private static final AuthChange[] VALUES = values();
 
     private final int number;
     private final String label;
@@ -63,14 +64,6 @@ public enum AuthChange {
         return label;
     }
 
-    /** Returns the parser of the client's request. A request that it rejects must not enter the log. */
-    public Parser<? extends Message> parser() {
-        if (parser == null) {
-            throw new IllegalStateException(this + " does not carry a client request");
-        }
-        return parser;
-    }
-
     /** Returns the body of the command. */
     public byte[] encode(byte[] request) {
         byte[] body = new byte[1 + request.length];
@@ -80,15 +73,17 @@ public enum AuthChange {
     }
 
     static AuthChange of(byte[] body) {
-        if (body.length == 0 || body[0] < 1 || body[0] > ALL.length) {
+        if (body.length == 0 || body[0] < 1 || body[0] > VALUES.length) {
             throw new IllegalStateException("unknown auth command in the log");
         }
-        return ALL[body[0] - 1];
+        return VALUES[body[0] - 1];
     }
 
     /** Decodes the request in a command body. */
     Message parse(byte[] body) throws InvalidProtocolBufferException {
-        return ProtoParser.parse(parser(), ByteBuffer.wrap(body, 1, body.length - 1));
+        return ProtoParser.parse(
+                Objects.requireNonNull(parser, "a login carries no request"),
+                ByteBuffer.wrap(body, 1, body.length - 1));
     }
 
     /** Applies a command other than {@link #LOGIN}. Returns null on success. */

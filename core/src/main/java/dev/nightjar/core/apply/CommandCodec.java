@@ -115,7 +115,7 @@ public final class CommandCodec {
         return new Command(type, caller, readBytes(in));
     }
 
-    /** Moves past the next command without copying it, and passes on its type and the position of its body. */
+    /** Skips the next command without copying it, and reports its type and the position of its body. */
     static void skipCommand(ByteBuffer in, ObjIntConsumer<CommandType> body) {
         int first = in.get() & 0xff;
         if ((first & HAS_CALLER) != 0) {

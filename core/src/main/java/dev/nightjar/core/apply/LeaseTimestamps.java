@@ -11,7 +11,7 @@ import java.util.List;
 
 /** The timestamp fields of the lease commands in one encoded entry, which the leader fills in as it appends it. */
 public final class LeaseTimestamps {
-    /** The same in {@link LeaseCommand} and {@link LeaseRenewals}. */
+    /** The same offset in {@link LeaseCommand} and {@link LeaseRenewals}. */
     private static final int OFFSET_IN_BODY = 2 * Long.BYTES;
 
     private final ByteBuffer entry;

@@ -227,7 +227,7 @@ public final class RequestChecks {
                     || other.deletes.stream().anyMatch(this::putsKeyIn);
         }
 
-        /** Adds the smaller side to the larger and returns that. */
+        /** Adds the smaller side to the larger one and returns the larger. */
         Changes union(Changes other) {
             if (other.size() > size()) {
                 return other.union(this);

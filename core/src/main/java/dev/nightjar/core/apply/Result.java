@@ -35,17 +35,17 @@ public sealed interface Result {
     /** The command succeeded and returns no data, or its response is not needed. */
     record Ok(long revision) implements Result {}
 
-    /** @param previous the encoded KeyValue that was replaced, if it was requested and existed */
+    /** A put, with the encoded KeyValue that it replaced if that was requested and existed. */
     record Put(long revision, byte @Nullable [] previous, long heldBytes) implements Result {
         public Put(long revision, byte @Nullable [] previous) {
             this(revision, previous, 0);
         }
     }
 
-    /** @param previous the encoded KeyValues that were deleted, in key order; empty unless requested */
+    /** A range delete, with the encoded KeyValues that it deleted, in key order, if they were requested. */
     record Deleted(long revision, long deleted, List<byte[]> previous, long heldBytes) implements Result {}
 
-    /** @param response has no outer header */
+    /** A transaction. The response has no outer header. */
     record Txn(long revision, TxnResponse response, long heldBytes) implements Result {}
 
     /** The result of a put, delete or transaction with a large response. The receiver owns {@code response}. */
@@ -58,19 +58,21 @@ public sealed interface Result {
 
     record Compacted(long revision) implements Result {}
 
-    /** @param members all members after the change, sorted by ID */
+    /** A membership change, with all members after it, sorted by ID. */
     record MembersChanged(List<Member> members) implements Result {}
 
-    /** @param alarms the alarms that were listed, activated or deactivated */
+    /** An alarm request, with the alarms that it listed, activated or deactivated. */
     record Alarms(long revision, List<AlarmMember> alarms) implements Result {}
 
-    /** @param ttlSeconds the TTL of a granted lease, otherwise 0 */
+    /** A lease command other than a renewal. {@code ttlSeconds} is 0 unless a lease was granted. */
     record Leased(long revision, long ttlSeconds) implements Result {}
 
-    /** @param ttlSeconds the TTL of each lease, in the order of the command; 0 for a lease that did not exist */
+    /** Lease renewals, with the TTL of each lease in the order of the command; 0 if it did not exist. */
     record Renewed(long[] ttlSeconds) implements Result {}
 
     /**
+     * A successful login.
+     *
      * @param authRevision the auth revision at which the login was applied
      * @param token the token that all members store; empty if they store none
      */

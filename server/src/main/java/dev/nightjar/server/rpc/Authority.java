@@ -68,7 +68,7 @@ public final class Authority {
         return view().enabled();
     }
 
-    public AuthView view() {
+    AuthView view() {
         return registries.auth().view();
     }
 

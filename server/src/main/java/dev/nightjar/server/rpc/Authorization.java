@@ -38,10 +38,10 @@ public interface Authorization {
     Caller caller();
 
     /**
-     * Asks for the message that is being handled to be delivered again after a read barrier, because the member may not
-     * have applied a permission yet. The handler must not have acted on the message.
+     * Requests redelivery of the current message after a read barrier, because this member may not have applied a
+     * permission yet. The handler must not have acted on the message.
      *
-     * @param needsQuorum whether the call is to fail if the barrier does
+     * @param needsQuorum whether the call fails if the barrier does
      * @return false if the denial is final
      */
     boolean retryAfterBarrier(boolean needsQuorum);

@@ -73,7 +73,12 @@ final class NodeStateMachineTest {
         WatchableStore watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE);
         machine = new NodeStateMachine(
                 store,
-                new Applier(store, watches, new Registries(store, new LeaseTable(), LoginObserver.NONE), budget),
+                new Applier(
+                        store,
+                        watches,
+                        new Registries(store, new LeaseTable(), LoginObserver.NONE),
+                        budget,
+                        Applier.ApplyObserver.NONE),
                 proposals,
                 listener,
                 task -> maintenance.execute(task),

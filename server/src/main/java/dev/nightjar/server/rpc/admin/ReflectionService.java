@@ -37,10 +37,9 @@ public final class ReflectionService {
     public static ServerServiceDefinition of(List<ServiceDescriptor> services) {
         ServerServiceDefinition reflection =
                 ProtoReflectionServiceV1.newInstance().bindService();
-        Server server =
-                new DescribedServer(Stream.concat(services.stream(), Stream.of(reflection.getServiceDescriptor()))
-                        .map(ReflectionService::definition)
-                        .toList());
+        Server server = new StubServer(Stream.concat(services.stream(), Stream.of(reflection.getServiceDescriptor()))
+                .map(ReflectionService::definition)
+                .toList());
         return ServerInterceptors.intercept(BoundedMarshaller.install(reflection), new ServerInterceptor() {
             @Override
             public <Q, R> ServerCall.Listener<Q> interceptCall(
@@ -62,10 +61,10 @@ public final class ReflectionService {
     }
 
     /** A server that only lists services. */
-    private static final class DescribedServer extends Server {
+    private static final class StubServer extends Server {
         private final List<ServerServiceDefinition> services;
 
-        DescribedServer(List<ServerServiceDefinition> services) {
+        StubServer(List<ServerServiceDefinition> services) {
             this.services = services;
         }
 

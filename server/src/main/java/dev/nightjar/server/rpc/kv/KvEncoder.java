@@ -116,7 +116,7 @@ final class KvEncoder {
     }
 
     /** Returns an envelope and its body in one buffer. */
-    static ByteBuf whole(RawCall call, Envelope envelope, LongRead body) {
+    static ByteBuf encodeUnchunked(RawCall call, Envelope envelope, LongRead body) {
         ByteBuf out = call.buffer(Math.toIntExact(FIXED_BYTES + envelope.messageBytes()));
         releaseOnFailure(out, () -> envelope.writeChunk(out, body, true));
         return out;

@@ -67,11 +67,11 @@ final class LargeResponseSender {
                 return () -> call.finish(tooLarge(bytes));
             }
             if (bytes <= MAX_UNCHUNKED_BYTES) {
-                ByteBuf response = KvEncoder.whole(raw, envelope, body);
+                ByteBuf response = KvEncoder.encodeUnchunked(raw, envelope, body);
                 return () -> call.respond(response);
             }
             if (raw.compresses() && bytes <= MAX_COMPRESSED_BYTES && raw.hasMemoryFor(2 * bytes)) {
-                ByteBuf response = raw.compress(KvEncoder.whole(raw, envelope, body));
+                ByteBuf response = raw.compress(KvEncoder.encodeUnchunked(raw, envelope, body));
                 return () -> call.respond(response);
             }
             transferred = true;

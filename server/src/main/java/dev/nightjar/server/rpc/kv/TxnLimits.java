@@ -29,7 +29,7 @@ final class TxnLimits {
     /** The limit on compares and operations, unless {@code --max-txn-ops} is large. */
     static final int DEFAULT_MAX_TOTAL_OPS = 16_384;
 
-    /** Limit on bulk operations however little they cover, since the store can grow before they are applied. */
+    /** Limit on bulk operations of any size, since the store can grow before they are applied. */
     static final int MAX_BULK_OPS = 1024;
 
     /** Limit on the index entries that bulk operations scan together; takes milliseconds to count. */

@@ -36,7 +36,7 @@ final class KeepAliveStream implements RawCall.Listener {
     /** Reading pauses while this many responses are queued. */
     private static final int MAX_PENDING = 1000;
 
-    /** A later barrier is useless, because the lease's last entry no longer covers the renewal by then. */
+    /** A later barrier is useless, because the lease's last log entry no longer covers the renewal by then. */
     private static final Duration BARRIER_TIMEOUT = Duration.ofSeconds(1);
 
     private static final int TAG_ID = 0x10;
@@ -60,7 +60,7 @@ final class KeepAliveStream implements RawCall.Listener {
         private final long revision;
         private long ttlSeconds = PENDING;
 
-        /** Whether a read barrier has been passed or requested since the request arrived. */
+        /** Whether the lookup follows a read barrier, and therefore sees everything acknowledged before the request. */
         private boolean afterBarrier;
 
         Renewal(long id, long revision) {

@@ -239,7 +239,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
     @Override
     public void events(long watchId, long headerRevision, EventBatch batch, boolean fragment) {
         ResponseBuffer buffer = buffer();
-        encoder.events(buffer, watchId, head(headerRevision), batch, fragment);
+        encoder.writeEvents(buffer, watchId, head(headerRevision), batch, fragment);
         if (buffer.length() >= FLUSH_BYTES) {
             flush(); // so that the connection's other streams see the reduced capacity at once
         }
@@ -294,12 +294,12 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink {
         ChunkedEvents current = Objects.requireNonNull(chunked);
         if (current.fragment) {
             flush();
-            encoder.events(buffer(), current.watchId, current.head, batch, !last);
+            encoder.writeEvents(buffer(), current.watchId, current.head, batch, !last);
             send(drain(Objects.requireNonNull(out)));
         } else {
             ByteBuf part = call.buffer(EventHead.MAX_BYTES + Math.toIntExact(batch.encodedBytes()));
             if (!current.started) {
-                encoder.head(part, current.watchId, current.head, current.eventBytes);
+                encoder.writeHead(part, current.watchId, current.head, current.eventBytes);
                 if (meter != null) {
                     meter.accept(part.slice().skipBytes(ProtoEncoding.PREFIX_BYTES));
                 }

@@ -89,7 +89,7 @@ final class WatchEncoder {
     }
 
     /** Appends a response with events. */
-    void events(ResponseBuffer out, long watchId, EventHead head, EventBatch batch, boolean fragment) {
+    void writeEvents(ResponseBuffer out, long watchId, EventHead head, EventBatch batch, boolean fragment) {
         int eventBytes = Math.toIntExact(batch.encodedBytes());
         byte[] bytes = out.ensureWritable(Math.addExact(EventHead.MAX_BYTES, eventBytes));
         int begin = head.put(bytes, out.length(), watchId, fragment, eventBytes);
@@ -106,7 +106,7 @@ final class WatchEncoder {
     }
 
     /** Writes the head of a response whose events, of the given total size, follow in chunks. */
-    void head(ByteBuf out, long watchId, EventHead head, int eventBytes) {
+    void writeHead(ByteBuf out, long watchId, EventHead head, int eventBytes) {
         byte[] bytes = new byte[EventHead.MAX_BYTES];
         out.writeBytes(bytes, 0, head.put(bytes, 0, watchId, false, eventBytes));
     }
@@ -157,8 +157,6 @@ final class WatchEncoder {
     static final class EventHead {
         static final int MAX_BYTES =
                 ProtoEncoding.PREFIX_BYTES + HeaderWriter.MAX_BYTES + 1 + ProtoEncoding.MAX_VARINT_BYTES + 2;
-
-        private static final int TAG_WATCH_ID = 0x10;
         private static final int TAG_FRAGMENT = 0x38;
 
         private final byte[] fixed = new byte[ProtoEncoding.PREFIX_BYTES + HeaderWriter.MAX_BYTES];

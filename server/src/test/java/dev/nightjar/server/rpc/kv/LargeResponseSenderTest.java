@@ -77,7 +77,8 @@ final class LargeResponseSenderTest {
                 store,
                 new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE),
                 new Registries(store, new LeaseTable(), LoginObserver.NONE),
-                budget);
+                budget,
+                Applier.ApplyObserver.NONE);
         TxnRequest.Builder txn = TxnRequest.newBuilder();
         for (int i = 0; i < KEYS; i++) {
             txn.addSuccess(

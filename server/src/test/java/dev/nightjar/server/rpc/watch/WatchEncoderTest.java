@@ -136,12 +136,12 @@ final class WatchEncoderTest {
             EventHead head = encoder.head(headerRevision);
             for (int i = 0; i < IDS.length; i++) {
                 ResponseBuffer out = new ResponseBuffer();
-                encoder.events(out, IDS[i], head, batch, i == 3);
+                encoder.writeEvents(out, IDS[i], head, batch, i == 3);
                 encoded.add(written(out));
 
                 if (i != 3) {
                     ByteBuf parts = Unpooled.buffer();
-                    encoder.head(parts, IDS[i], head, Math.toIntExact(batch.encodedBytes()));
+                    encoder.writeHead(parts, IDS[i], head, Math.toIntExact(batch.encodedBytes()));
                     parts.writeBytes(encoder.encodeEvents(batch));
                     assertThat(parts).isEqualTo(encoded.getLast());
                 }
