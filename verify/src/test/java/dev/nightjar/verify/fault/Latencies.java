@@ -7,28 +7,29 @@ package dev.nightjar.verify.fault;
 import java.util.ArrayList;
 import java.util.List;
 
-/** How long calls took that were made one after the other. Not thread safe. */
-final class Latencies {
+/** Records call latencies and computes percentiles. Not thread-safe. */
+public final class Latencies {
     private final List<Long> nanos = new ArrayList<>();
 
-    void time(Runnable call) {
-        long begin = System.nanoTime();
+    public void time(Runnable call) {
+        long startNanos = System.nanoTime();
         call.run();
-        nanos.add(System.nanoTime() - begin);
+        nanos.add(System.nanoTime() - startNanos);
     }
 
-    void addAll(Latencies others) {
-        nanos.addAll(others.nanos);
+    public void addAll(Latencies other) {
+        nanos.addAll(other.nanos);
     }
 
-    /** So many of a hundred calls took no longer, in milliseconds. */
-    double millis(int ofHundred) {
-        int last = Math.max(0, (nanos.size() * ofHundred + 99) / 100 - 1);
-        return nanos.stream().sorted().toList().get(last) / 1e6;
+    /** Returns the latency at a percentile (0 to 100) in milliseconds. */
+    public double percentileMillis(int percentile) {
+        int index = Math.max(0, (nanos.size() * percentile + 99) / 100 - 1);
+        return nanos.stream().sorted().toList().get(index) / 1e6;
     }
 
     @Override
     public String toString() {
-        return "%.1f ms (half), %.1f ms (99 %%), %.1f ms (all)".formatted(millis(50), millis(99), millis(100));
+        return "p50 %.1f ms, p99 %.1f ms, max %.1f ms"
+                .formatted(percentileMillis(50), percentileMillis(99), percentileMillis(100));
     }
 }

@@ -3,8 +3,9 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * Faults from outside: kill -9 in mid-load, restarts, slow readers, wrong flags, damaged files, memory. Every random
- * run prints its seed; {@code -Dnightjar.seed=N} replays it.
+ * Black-box tests of the server under faults and overload. {@code injection} checks consistency under random faults,
+ * {@code recovery} covers startup, corruption and disk problems, and {@code overload} covers resource limits and
+ * hostile clients. Every randomized test prints its seed; {@code -Dnightjar.seed=N} replays it.
  */
 @NullMarked
 package dev.nightjar.verify.fault;

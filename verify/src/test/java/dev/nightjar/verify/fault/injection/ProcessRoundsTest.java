@@ -1,0 +1,77 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fault.injection;
+
+import dev.nightjar.verify.check.History;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.Members;
+import dev.nightjar.verify.driver.OnEveryServer;
+import dev.nightjar.verify.driver.Seeds;
+import dev.nightjar.verify.driver.ServerKind;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/**
+ * Runs {@link ClusterRound}s on three server processes. Set {@code -Dnightjar.rounds=50} for a longer run. A failed
+ * round prints the seed that replays it.
+ */
+@OnEveryServer(Members.ONE)
+class ProcessRoundsTest {
+    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 4);
+    private static final int MEMBERS = 3;
+
+    private static final String[] FLAGS = {
+        "--election-timeout=" + ClusterRound.ELECTION_TIMEOUT_MILLIS,
+        "--heartbeat-interval=" + ClusterRound.ELECTION_TIMEOUT_MILLIS / 10,
+        "--snapshot-count=100", // so that a returning member needs a snapshot
+        "--snapshot-catchup-entries=10",
+        "--strict-reconfig-check=false", // the check needs seconds of stable connections
+        "--quota-backend-bytes=" + Operator.QUOTA_BYTES,
+        "--max-request-bytes=" + Operator.MAX_REQUEST_BYTES,
+        "--compact-hash-check-time=1s",
+        "--watch-progress-notify-interval=200ms",
+        "-Dnightjar.test.segment-bytes=65536"
+    };
+
+    private final ServerKind kind;
+    private final Path directory = FreshServer.newDirectory();
+    private final History history = new History();
+    private final long firstSeed = Seeds.seed();
+
+    ProcessRoundsTest(ServerKind kind) throws IOException {
+        this.kind = kind;
+    }
+
+    @Test
+    @Timeout(value = 120, unit = TimeUnit.MINUTES)
+    void client_histories_are_consistent_under_random_faults() throws Exception {
+        try (Cluster processes = Cluster.startBreakable(kind, directory, MEMBERS, FLAGS)) {
+            MultiProcessCluster cluster = new MultiProcessCluster(kind, processes);
+            for (long seed = firstSeed; seed < firstSeed + ROUNDS; seed++) {
+                if (Seeds.generator(seed, -3).nextInt(3) == 0) {
+                    compact(cluster);
+                }
+                new ClusterRound(ProcessRoundsTest.class, cluster, history, seed).run();
+            }
+        }
+        FreshServer.deleteTree(directory);
+    }
+
+    /** Compacts the history of all previous rounds. */
+    private void compact(MultiProcessCluster cluster) {
+        if (history.revision() > 1) {
+            try (ApiClient api =
+                    new ApiClient(cluster.endpoint(cluster.running().getFirst()))) {
+                api.compact(history.revision());
+            }
+            history.compacted(history.revision());
+        }
+    }
+}

@@ -1,0 +1,267 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fault.overload;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.api.etcdserverpb.WatchResponse;
+import dev.nightjar.api.mvccpb.Event;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.Members;
+import dev.nightjar.verify.driver.OnEveryServer;
+import dev.nightjar.verify.driver.ServerHttp;
+import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.WatchCall;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Watches on many keys that one request deletes. The resulting revision must be delivered completely and in order, in
+ * one message or in fragments, by a server with a small heap that keeps serving other clients.
+ */
+@OnEveryServer(Members.ONE)
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+class LargeRevisionWatchTest {
+    private static final Logger LOG = LoggerFactory.getLogger(LargeRevisionWatchTest.class);
+    private static final int KEYS = Integer.getInteger("nightjar.verify.keys", 150_000);
+
+    private static final int STALLED_CLIENTS = 40;
+    private static final int STREAMS_PER_CLIENT = 4;
+    private static final int LARGE_KEYS = 250;
+    private static final int FEW_LARGE_KEYS = 60;
+
+    @RegisterExtension
+    final FreshServer fresh;
+
+    LargeRevisionWatchTest(ServerKind kind) {
+        fresh = new FreshServer(
+                kind, System.getProperty("nightjar.verify.heap", "-Xmx256m"), ManyKeys.MAX_TXN_OPS_FLAG);
+    }
+
+    @Test
+    void large_revision_is_delivered_in_one_response() throws Exception {
+        assertDeliveredOnce(WatchCall.prefix(ManyKeys.PREFIX));
+    }
+
+    @Test
+    void large_revision_is_delivered_in_fragments_with_previous_values() throws Exception {
+        assertDeliveredOnce(WatchCall.prefix(ManyKeys.PREFIX).setPrevKv(true).setFragment(true));
+    }
+
+    @Test
+    void previous_values_that_do_not_fit_in_the_heap_are_delivered_in_one_response() throws Exception {
+        ByteString value = ByteString.copyFrom(new byte[1 << 20]);
+        int keys = fresh.kind().isNightjar() ? 240 : 30;
+        var _ = fresh.api().hurry(keys, i -> ApiClient.putRequest("large/%03d".formatted(i), value));
+        try (WatchCall watch = WatchCall.open(fresh.api());
+                WatchCall withoutPrevKv = WatchCall.open(fresh.api())) {
+            watch.created(WatchCall.prefix("large/").setPrevKv(true));
+            withoutPrevKv.created(WatchCall.prefix("large/"));
+            long revision = deleteLargeKeys();
+            assertThat(withoutPrevKv.next().getEventsCount()).isEqualTo(keys);
+            WatchResponse response = watch.next();
+            assertThat(response.getEventsCount()).isEqualTo(keys);
+            assertThat(response.getEventsList())
+                    .allMatch(event -> event.getPrevKv().getValue().equals(value));
+            watch.created(WatchCall.prefix("large/").setPrevKv(true).setStartRevision(revision));
+            assertThat(watch.next().getEventsCount()).isEqualTo(keys);
+        }
+    }
+
+    @Test
+    void large_previous_values_are_not_retained_with_recent_history() throws Exception {
+        ByteString value = ByteString.copyFrom(new byte[1 << 20]);
+        try (WatchCall watch = WatchCall.open(fresh.api())) {
+            watch.created(WatchCall.prefix("large/").setPrevKv(true));
+            for (int i = 0; i < LARGE_KEYS; i++) {
+                var _ = fresh.api().put(ByteString.copyFromUtf8("large/" + i), value);
+                assertThat(watch.next().getEventsCount()).isEqualTo(1);
+            }
+            for (int i = 0; i < LARGE_KEYS; i++) {
+                var _ = fresh.api().delete("large/" + i);
+                assertThat(watch.next().getEvents(0).getPrevKv().getValue()).isEqualTo(value);
+            }
+        }
+    }
+
+    /** Each watcher's response arrives whole. Create and cancel responses arrive between or after them. */
+    @Test
+    void large_response_delays_only_its_own_stream() throws Exception {
+        ManyKeys.write(fresh.api(), KEYS);
+        try (WatchCall watch = WatchCall.open(fresh.api())) {
+            watch.created(WatchCall.prefix(ManyKeys.PREFIX).setWatchId(1).setPrevKv(true));
+            watch.created(WatchCall.prefix(ManyKeys.PREFIX).setWatchId(2));
+            watch.created(WatchCall.key("small").setWatchId(3));
+            long revision = fresh.api()
+                    .kv()
+                    .deleteRange(ManyKeys.deleteRequest().build())
+                    .getHeader()
+                    .getRevision();
+            fresh.api().put("small", "value");
+            watch.create(WatchCall.key("new").setWatchId(4));
+            watch.cancel(3);
+            Map<Long, Integer> events = new HashMap<>();
+            Set<Long> created = new HashSet<>();
+            boolean canceled = false;
+            while (!canceled
+                    || !created.contains(4L)
+                    || events.getOrDefault(1L, 0) + events.getOrDefault(2L, 0) < 2 * KEYS) {
+                WatchResponse response = watch.next();
+                canceled |= response.getCanceled();
+                if (response.getCreated()) {
+                    created.add(response.getWatchId());
+                }
+                events.merge(response.getWatchId(), response.getEventsCount(), Integer::sum);
+                assertThat(response.getEventsList())
+                        .allMatch(event ->
+                                event.getKv().getModRevision() == revision + (response.getWatchId() == 3 ? 1 : 0));
+            }
+            assertThat(events).containsEntry(1L, KEYS).containsEntry(2L, KEYS);
+            fresh.api().put("new", "value");
+            assertThat(watch.next().getWatchId()).isEqualTo(4);
+        }
+    }
+
+    @Test
+    void stalled_streams_use_bounded_memory_and_get_the_large_response_later() throws Exception {
+        ManyKeys.write(fresh.api(), KEYS);
+        List<ApiClient> clients = new ArrayList<>();
+        List<WatchCall> stalled = new ArrayList<>();
+        try {
+            for (int i = 0; i < STALLED_CLIENTS; i++) {
+                ApiClient client = new ApiClient(fresh.server().endpoint());
+                clients.add(client);
+                WatchCall call = WatchCall.openUnread(client);
+                stalled.add(call);
+                call.create(WatchCall.prefix(ManyKeys.PREFIX).setPrevKv(true));
+            }
+            Await.until(
+                    "watchers",
+                    Duration.ofSeconds(60),
+                    () -> ServerHttp.metric(fresh.server(), "etcd_debugging_mvcc_watcher_total") == STALLED_CLIENTS);
+            fresh.api().kv().deleteRange(ManyKeys.deleteRequest().build());
+            fresh.api().put("small", "value");
+            for (WatchCall call : stalled) {
+                call.read(2);
+                assertThat(call.next().getCreated()).isTrue();
+                assertThat(call.next().getEventsCount()).isEqualTo(KEYS);
+            }
+        } finally {
+            stalled.forEach(WatchCall::close);
+            clients.forEach(ApiClient::close);
+        }
+    }
+
+    @Test
+    void stalled_streams_with_large_previous_values_do_not_starve_a_reader() throws Exception {
+        ByteString value = ByteString.copyFrom(new byte[1 << 20]);
+        var _ = fresh.api().hurry(FEW_LARGE_KEYS, i -> ApiClient.putRequest("large/" + i, value));
+        long revision = deleteLargeKeys();
+        WatchCreateRequest.Builder request =
+                WatchCall.prefix("large/").setPrevKv(true).setStartRevision(revision);
+        List<ApiClient> clients = new ArrayList<>();
+        List<WatchCall> stalled = new ArrayList<>();
+        try (WatchCall watch = WatchCall.open(fresh.api())) {
+            for (int i = 0; i < STALLED_CLIENTS; i++) {
+                ApiClient client = new ApiClient(fresh.server().endpoint());
+                clients.add(client);
+                for (int j = 0; j < STREAMS_PER_CLIENT; j++) {
+                    WatchCall call = WatchCall.openUnread(client);
+                    stalled.add(call);
+                    call.create(request);
+                }
+            }
+            Await.until(
+                    "watchers",
+                    Duration.ofSeconds(60),
+                    () -> ServerHttp.metric(fresh.server(), "etcd_debugging_mvcc_watcher_total") == stalled.size());
+            watch.created(request);
+            assertThat(watch.next().getEventsCount()).isEqualTo(FEW_LARGE_KEYS);
+        } finally {
+            stalled.forEach(WatchCall::close);
+            clients.forEach(ApiClient::close);
+        }
+    }
+
+    /** Deletes all large keys and returns the revision. */
+    private long deleteLargeKeys() {
+        ByteString prefix = ByteString.copyFromUtf8("large/");
+        return fresh.api()
+                .kv()
+                .deleteRange(ManyKeys.deleteRequest()
+                        .setKey(prefix)
+                        .setRangeEnd(ApiClient.prefixEnd(prefix))
+                        .build())
+                .getHeader()
+                .getRevision();
+    }
+
+    private void assertDeliveredOnce(WatchCreateRequest.Builder request) throws Exception {
+        ManyKeys.write(fresh.api(), KEYS);
+        try (ApiClient api = new ApiClient(fresh.server().endpoint());
+                WatchCall watch = WatchCall.open(api);
+                WatchCall small = WatchCall.open(fresh.api());
+                PutLatencyProbe probe = new PutLatencyProbe(fresh.server().endpoint())) {
+            watch.created(request);
+            small.created(WatchCall.key("small"));
+            long startNanos = System.nanoTime();
+            long revision = fresh.api()
+                    .kv()
+                    .deleteRange(ManyKeys.deleteRequest().build())
+                    .getHeader()
+                    .getRevision();
+            fresh.api().put("small", "value");
+            assertThat(small.next().getEventsCount()).isEqualTo(1);
+            long smallMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
+            assertDeleteEvents(watch, request, revision);
+            LOG.info(
+                    "{}: {} events of one revision in {} ms; another watcher notified after {} ms; max put latency"
+                            + " {} ms",
+                    fresh.kind(),
+                    KEYS,
+                    TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos),
+                    smallMillis,
+                    probe.maxLatencyMillis());
+            if (fresh.kind().isNightjar()) {
+                assertThat(Math.max(smallMillis, probe.maxLatencyMillis())).isLessThan(probe.boundMillis());
+            }
+        }
+    }
+
+    private static void assertDeleteEvents(WatchCall watch, WatchCreateRequest.Builder request, long revision) {
+        int next = 0;
+        WatchResponse response;
+        do {
+            response = watch.next();
+            for (Event event : response.getEventsList()) {
+                boolean matches = event.getType() == Event.EventType.DELETE
+                        && event.getKv().getKey().equals(ManyKeys.key(next))
+                        && event.getKv().getModRevision() == revision
+                        && event.hasPrevKv() == request.getPrevKv()
+                        && (!event.hasPrevKv() || event.getPrevKv().getValue().equals(ManyKeys.VALUE));
+                if (!matches) {
+                    throw new AssertionError("expected the deletion of key " + next + " but got " + event);
+                }
+                next++;
+            }
+        } while (response.getFragment());
+        assertThat(next).isEqualTo(KEYS);
+    }
+}

@@ -1,0 +1,69 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fault.overload;
+
+import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.ServerHttp;
+import dev.nightjar.verify.driver.ServerKind;
+import io.netty.handler.codec.http2.Http2Headers;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Floods a member that has no quorum. A read stays pending until the request timeout, even after its call was cancelled
+ * and released its share of the request budget.
+ */
+class LeaderlessFloodTest {
+    private final Cluster cluster;
+
+    LeaderlessFloodTest(@TempDir Path directory) {
+        cluster = Cluster.start(ServerKind.NIGHTJAR, directory, 2, "-Xmx128m");
+        cluster.server(1).kill();
+    }
+
+    @AfterEach
+    void stop() {
+        cluster.close();
+    }
+
+    @Test
+    void survives_cancelled_readiness_checks_with_large_headers() throws Exception {
+        Http2Headers headers = Attacker.request("GET", "/readyz");
+        for (int i = 0; i < 1000; i++) {
+            headers.add("a", "b");
+        }
+        try (Attacker attacker = new Attacker(cluster.server(0).clientPort())) {
+            attacker.run(2, client -> {
+                client.startReading().http2();
+                for (int i = 0; i < 10_000; i++) {
+                    client.headers(headers, Attacker.END_STREAM).reset();
+                }
+            });
+            Await.until(
+                    "the member is not ready",
+                    Duration.ofSeconds(30),
+                    () -> ServerHttp.get(cluster.server(0), "/readyz").statusCode() == 503);
+        }
+    }
+
+    @Test
+    void flood_of_cancelled_linearizable_reads_is_rejected() throws Exception {
+        Http2Headers headers = Attacker.grpc("/etcdserverpb.Auth/AuthStatus");
+        byte[] empty = new byte[5];
+        try (Attacker attacker = new Attacker(cluster.server(0).clientPort())) {
+            attacker.run(1, client -> {
+                client.startReading().http2();
+                for (int i = 0; i < 40_000; i++) {
+                    client.headers(headers, 0).data(empty, Attacker.END_STREAM).reset();
+                }
+            });
+            Await.until("reads are rejected", Duration.ofSeconds(20), () -> attacker.received("too many requests"));
+        }
+    }
+}

@@ -1,0 +1,294 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fault.overload;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.util.concurrent.Futures;
+import com.google.common.util.concurrent.ListenableFuture;
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
+import dev.nightjar.api.etcdserverpb.LeaseGrantResponse;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.api.etcdserverpb.WatchRequest;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.Members;
+import dev.nightjar.verify.driver.OnEveryServer;
+import dev.nightjar.verify.driver.ServerHttp;
+import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.WatchCall;
+import dev.nightjar.verify.fault.ServerMemory;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The memory footprint of watches and leases. On etcd the results are logged but not asserted. Measurements follow a
+ * forced GC, so that garbage is not counted.
+ */
+@OnEveryServer(Members.ONE)
+@Timeout(value = 20, unit = TimeUnit.MINUTES)
+class MemoryTest {
+    private static final Logger LOG = LoggerFactory.getLogger(MemoryTest.class);
+    private static final String WATCHERS_METRIC = "etcd_debugging_mvcc_watcher_total";
+    private static final long MEBIBYTE = 1 << 20;
+
+    private static final int STREAMS = 100;
+    private static final int WATCHES_PER_STREAM = 1_000;
+    private static final long MAX_IDLE_WATCHES_BYTES = 60 * MEBIBYTE;
+
+    /** Heap that closed watches may leave behind, in tables that grew and are kept for reuse. */
+    private static final long MAX_RETAINED_HEAP_BYTES = 8 * MEBIBYTE;
+
+    /** Resident memory that the first batch of watches may leave behind: tables plus newly loaded and compiled code. */
+    private static final long MAX_COLD_RETAINED_BYTES = 30 * MEBIBYTE;
+
+    /** Resident memory that a later batch may leave behind, once the code is warm. */
+    private static final long MAX_WARM_RETAINED_BYTES = 8 * MEBIBYTE;
+
+    /** Maximum number of GCs to force while waiting for memory to be returned to the OS. */
+    private static final int MAX_COLLECTIONS = 4;
+
+    private static final int STALLED_STREAMS = 50;
+    private static final int VALUE_BYTES = 64 << 10;
+    private static final int PUTS = 400;
+
+    /** Per stream: the server's 1 MiB queue plus a full flow-control window. */
+    private static final long MAX_STALLED_STREAM_BYTES = 2 * MEBIBYTE;
+
+    private static final int HISTORY_STREAMS = 60;
+    private static final int HISTORY_PUTS = 320;
+    private static final long MAX_HISTORY_REPLAY_BYTES = 300 * MEBIBYTE;
+
+    private static final long LEASE_TTL_SECONDS = 100_000;
+    private static final int LEASES = 100_000;
+
+    /** Bytes for the lease object, its ID and its table slot. A duplicated lease would take 180. */
+    private static final long MAX_BYTES_PER_LEASE = 130;
+
+    private static final int MILLION = 1_000_000;
+    private static final long MAX_MILLION_LEASES_BYTES = 200_000_000;
+
+    /** Makes the initial heap resident at startup, so that it is not attributed to the first workload. */
+    private static final String PRE_TOUCH = "-XX:+AlwaysPreTouch";
+
+    @RegisterExtension
+    final FreshServer fresh;
+
+    MemoryTest(ServerKind kind) {
+        fresh = new FreshServer(kind, PRE_TOUCH);
+    }
+
+    @Test
+    void idle_watches_use_little_memory_and_release_it_when_closed() {
+        residentBytesWithWatches(1, 100);
+        long before = memoryAfterGc().residentBytes();
+        OptionalLong heapBefore = fresh.server().liveHeapBytes();
+        long first = residentBytesWithWatches(STREAMS, WATCHES_PER_STREAM) - before;
+        long between = collectUntilBelow(before + MAX_COLD_RETAINED_BYTES);
+        long second = residentBytesWithWatches(STREAMS, WATCHES_PER_STREAM) - between;
+        long retained = collectUntilBelow(between + MAX_WARM_RETAINED_BYTES) - between;
+        long retainedHeap = fresh.server().liveHeapBytes().orElse(0) - heapBefore.orElse(0);
+        LOG.info(
+                "{}: 100,000 idle watches on 100 streams add {} KiB and retain {} KiB after closing; second batch {} and {} KiB; retained heap {} KiB",
+                fresh.kind(),
+                first >> 10,
+                (between - before) >> 10,
+                second >> 10,
+                retained >> 10,
+                retainedHeap >> 10);
+        if (fresh.kind().isNightjar()) {
+            assertThat(first).isLessThan(MAX_IDLE_WATCHES_BYTES);
+            assertThat(between - before).isLessThan(MAX_COLD_RETAINED_BYTES);
+            assertThat(second).isLessThan(MAX_IDLE_WATCHES_BYTES);
+            assertThat(retained).isLessThan(MAX_WARM_RETAINED_BYTES);
+            assertThat(retainedHeap).isLessThan(MAX_RETAINED_HEAP_BYTES);
+        }
+    }
+
+    /** Creates watches, measures the server's resident bytes, closes the watches and returns the measurement. */
+    private long residentBytesWithWatches(int streams, int watches) {
+        List<WatchCall> calls = new ArrayList<>();
+        try (ApiClient api = new ApiClient(fresh.server().endpoint())) {
+            createWatches(api, calls, streams, watches);
+            long resident = memoryAfterGc().residentBytes();
+            calls.forEach(WatchCall::close);
+            awaitWatchers(0);
+            return resident;
+        }
+    }
+
+    private void createWatches(ApiClient api, List<WatchCall> calls, int streams, int watches) {
+        for (int i = 0; i < streams; i++) {
+            WatchCall call = WatchCall.open(api);
+            calls.add(call);
+            for (int j = 0; j < watches; j++) {
+                call.create(WatchCall.key("/registry/pods/namespace-%d/pod-%d".formatted(i, j)));
+            }
+            for (int j = 0; j < watches; j++) {
+                assertThat(call.next().getCreated()).isTrue();
+            }
+        }
+        awaitWatchers(streams * watches);
+    }
+
+    private void awaitWatchers(int count) {
+        Await.until(
+                count + " watches",
+                Duration.ofSeconds(60),
+                () -> ServerHttp.metric(fresh.server(), WATCHERS_METRIC) == count);
+    }
+
+    @Test
+    void lease_uses_little_heap() {
+        grantLeases(1, 1000);
+        var _ = memoryAfterGc();
+        long before = fresh.server().liveHeapBytes().orElse(0);
+        grantLeases(1001, LEASES);
+        var _ = memoryAfterGc();
+        long cost = (fresh.server().liveHeapBytes().orElse(0) - before) / LEASES;
+        LOG.info("{}: a lease uses {} bytes of heap", fresh.kind(), cost);
+        if (fresh.kind().isNightjar()) {
+            assertThat(cost).isLessThan(MAX_BYTES_PER_LEASE);
+        }
+    }
+
+    /** Runs for several minutes. */
+    @Test
+    @Tag("figures")
+    void million_leases_use_less_than_200_megabytes() {
+        grantLeases(1, 1000);
+        long before = memoryAfterGc().residentBytes();
+        grantLeases(1001, MILLION);
+        long cost = collectUntilBelow(before + MAX_MILLION_LEASES_BYTES) - before;
+        LOG.info("{}: {} leases add {} KiB", fresh.kind(), MILLION, cost >> 10);
+        if (fresh.kind().isNightjar()) {
+            assertThat(cost).isLessThan(MAX_MILLION_LEASES_BYTES);
+        }
+    }
+
+    private void grantLeases(int firstId, int count) {
+        ArrayDeque<ListenableFuture<LeaseGrantResponse>> responses = new ArrayDeque<>();
+        for (int id = firstId; id < firstId + count; id++) {
+            responses.add(fresh.api()
+                    .asyncLease()
+                    .leaseGrant(LeaseGrantRequest.newBuilder()
+                            .setID(id)
+                            .setTTL(LEASE_TTL_SECONDS)
+                            .build()));
+            if (responses.size() == 1000) {
+                var _ = Futures.getUnchecked(responses.remove());
+            }
+        }
+        responses.forEach(Futures::getUnchecked);
+    }
+
+    @Test
+    void stalled_watch_stream_stays_within_its_memory_budget() {
+        putLargeValues(PUTS);
+        long before = memoryAfterGc().anonymousBytes();
+        putLargeValues(PUTS);
+        long writeGrowth = memoryAfterGc().anonymousBytes() - before;
+        List<ApiClient> clients = new ArrayList<>();
+        List<WatchCall> calls = new ArrayList<>();
+        try {
+            for (int i = 0; i < STALLED_STREAMS; i++) {
+                ApiClient client = new ApiClient(fresh.server().endpoint());
+                clients.add(client);
+                WatchCall call = WatchCall.openUnread(client);
+                calls.add(call);
+                call.send(WatchRequest.newBuilder()
+                        .setCreateRequest(WatchCall.key("big"))
+                        .build());
+            }
+            awaitWatchers(STALLED_STREAMS);
+            before = memoryAfterGc().anonymousBytes();
+            putLargeValues(PUTS);
+            long stalledGrowth = memoryAfterGc().anonymousBytes() - before - writeGrowth;
+            LOG.info(
+                    "{}: {} MiB of events for each of {} stalled streams add {} KiB (the writes alone add {} KiB)",
+                    fresh.kind(),
+                    (long) PUTS * VALUE_BYTES / MEBIBYTE,
+                    STALLED_STREAMS,
+                    stalledGrowth >> 10,
+                    writeGrowth >> 10);
+            if (fresh.kind().isNightjar()) {
+                assertThat(stalledGrowth).isLessThan(STALLED_STREAMS * MAX_STALLED_STREAM_BYTES);
+            }
+        } finally {
+            calls.forEach(WatchCall::close);
+            clients.forEach(ApiClient::close);
+        }
+    }
+
+    /** Measures without a GC, because the machine has to provide memory for the garbage too. */
+    @Test
+    void stalled_replay_of_a_long_history_uses_bounded_memory() {
+        putLargeValues(HISTORY_PUTS);
+        long before = memoryAfterGc().anonymousBytes();
+        List<ApiClient> clients = new ArrayList<>();
+        List<WatchCall> calls = new ArrayList<>();
+        try {
+            for (int i = 0; i < HISTORY_STREAMS; i++) {
+                ApiClient client = new ApiClient(fresh.server().endpoint());
+                clients.add(client);
+                WatchCall call = WatchCall.openUnread(client);
+                calls.add(call);
+                call.create(WatchCall.key("big").setStartRevision(2));
+            }
+            for (WatchCall call : calls) {
+                call.read(2);
+                assertThat(call.next().getCreated()).isTrue();
+                assertThat(call.next().getEventsCount()).isPositive();
+            }
+            long growth = ServerMemory.of(fresh.server()).anonymousBytes() - before;
+            LOG.info(
+                    "{}: {} stalled streams with 20 MiB of history each add {} MiB",
+                    fresh.kind(),
+                    HISTORY_STREAMS,
+                    growth >> 20);
+            if (fresh.kind().isNightjar()) {
+                assertThat(growth).isLessThan(MAX_HISTORY_REPLAY_BYTES);
+            }
+        } finally {
+            calls.forEach(WatchCall::close);
+            clients.forEach(ApiClient::close);
+        }
+    }
+
+    private void putLargeValues(int count) {
+        PutRequest put = ApiClient.putRequest("big", ByteString.copyFrom(new byte[VALUE_BYTES]));
+        var _ = fresh.api().hurry(count, _ -> put);
+    }
+
+    /**
+     * Forces GCs until the resident bytes drop below {@code bound} or the attempts run out, and returns the last
+     * measurement.
+     */
+    private long collectUntilBelow(long bound) {
+        long resident = memoryAfterGc().residentBytes();
+        for (int collections = 1; collections < MAX_COLLECTIONS && resident >= bound; collections++) {
+            LOG.info("{}: {} KiB resident after {} collections", fresh.kind(), resident >> 10, collections);
+            resident = memoryAfterGc().residentBytes();
+        }
+        return resident;
+    }
+
+    private ServerMemory memoryAfterGc() {
+        fresh.server().settleMemory();
+        return ServerMemory.of(fresh.server());
+    }
+}

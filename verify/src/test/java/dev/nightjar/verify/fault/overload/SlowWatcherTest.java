@@ -1,0 +1,102 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fault.overload;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.ctl.Ctl;
+import dev.nightjar.ctl.command.Console;
+import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.ServerHttp;
+import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.WatchCall;
+import java.io.ByteArrayOutputStream;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** An operator can identify a stalled watcher on a running server through the debug endpoint, metrics and the CLI. */
+class SlowWatcherTest {
+    /** More data than the client, the network and the server buffer for an unread stream. */
+    private static final int PUTS = 200;
+
+    private static final ByteString VALUE = ByteString.copyFrom(new byte[100_000]);
+    private static final Pattern FIRST_WATCHER = Pattern.compile(
+            "\"watchers\":\\[\\{\"lag\":(\\d+),\"state\":\"victim\",\"next_revision\":(\\d+),\"key\":\"k/\",\"range_end\":\"k0\"");
+
+    @RegisterExtension
+    final FreshServer fresh = new FreshServer(ServerKind.NIGHTJAR, "--enable-pprof");
+
+    @RegisterExtension
+    final FreshServer withoutPprof = new FreshServer(ServerKind.NIGHTJAR);
+
+    private String report() {
+        return ServerHttp.get(fresh.server(), "/debug/watchers?limit=1").body();
+    }
+
+    @Test
+    void stalled_watcher_is_listed_first_with_its_lag() {
+        try (WatchCall reader = WatchCall.open(fresh.api());
+                WatchCall stalled = WatchCall.openUnread(fresh.api())) {
+            reader.created(WatchCall.key("other"));
+            stalled.read(1);
+            stalled.created(WatchCall.prefix("k/"));
+            for (int i = 0; i < PUTS; i++) {
+                fresh.api().put(ByteString.copyFromUtf8("k/" + i), VALUE);
+            }
+            Await.until(
+                    "a watcher in the victim state",
+                    Duration.ofMinutes(1),
+                    () -> FIRST_WATCHER.matcher(report()).find());
+
+            String report = report();
+            Matcher first = FIRST_WATCHER.matcher(report);
+            assertThat(first.find()).as(report).isTrue();
+            long lag = Long.parseLong(first.group(1));
+            assertThat(lag).isPositive().isEqualTo(fresh.api().revision() + 1 - Long.parseLong(first.group(2)));
+            assertThat(report)
+                    .contains("\"totals\":{\"streams\":2,\"watchers\":2,\"unsynced\":0,\"victims\":1,")
+                    .contains("\"takes_events\":false");
+            assertThat(ServerHttp.get(fresh.server(), "/metrics").body())
+                    .contains("nightjar_watch_watchers{state=\"victim\"} 1\n")
+                    .contains("nightjar_watch_lag_revisions{quantile=\"1\"} " + lag + "\n")
+                    .containsPattern("nightjar_watch_queued_bytes [1-9]");
+            assertThat(runCtl(fresh)).contains(" victim │").contains(" k/ │").doesNotContain("other");
+        }
+    }
+
+    @Test
+    void watcher_endpoint_is_disabled_by_default() {
+        assertThat(ServerHttp.get(withoutPprof.server(), "/debug/watchers").statusCode())
+                .isEqualTo(404);
+        assertThat(runCtl(withoutPprof)).contains("--enable-pprof");
+    }
+
+    /** Runs {@code nightjar ctl watchers} and returns its combined output. */
+    private static String runCtl(FreshServer server) {
+        ByteArrayOutputStream output = new ByteArrayOutputStream();
+        PrintStream out = new PrintStream(output, true, StandardCharsets.UTF_8);
+        Console console = new Console(
+                Map.of(),
+                InputStream.nullInputStream(),
+                out,
+                out,
+                System::nanoTime,
+                pause -> {},
+                () -> "",
+                action -> {});
+        String[] args = {"--endpoints", server.server().endpoint(), "watchers", "--limit", "1"};
+        var _ = Ctl.run(args, console);
+        return output.toString(StandardCharsets.UTF_8);
+    }
+}

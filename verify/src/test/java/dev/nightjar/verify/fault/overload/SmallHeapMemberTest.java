@@ -1,0 +1,140 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.fault.overload;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.AlarmMember;
+import dev.nightjar.api.etcdserverpb.AlarmRequest;
+import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
+import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.RequestOp;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.ServerKind;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A member with a small heap must be able to apply and replay everything that a member with a large heap admits. */
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+class SmallHeapMemberTest {
+    private static final int LARGE = 0;
+    private static final int SMALL = 1;
+
+    /** Keeps large transactions on a busy machine from causing elections or request timeouts. */
+    private static final String LONG_ELECTION_TIMEOUT = "--election-timeout=10000";
+
+    private static final int KEYS = 200_000;
+
+    private final Cluster cluster;
+
+    SmallHeapMemberTest(@TempDir Path directory) {
+        // With two members, every write needs the small member for a quorum.
+        cluster = Cluster.start(
+                ServerKind.NIGHTJAR, directory, 2, "-Xmx1g", ManyKeys.MAX_TXN_OPS_FLAG, LONG_ELECTION_TIMEOUT);
+        cluster.server(SMALL).setJavaOptions("-Xmx96m");
+        restartSmallMember();
+    }
+
+    @AfterEach
+    void stop() {
+        cluster.close();
+    }
+
+    private void restartSmallMember() {
+        cluster.server(SMALL).kill();
+        cluster.server(SMALL).start();
+        Await.untilTaken("a read", Duration.ofMinutes(1), this::countKeys);
+    }
+
+    private long countKeys() {
+        return cluster.api(SMALL)
+                .kv()
+                .range(RangeRequest.newBuilder()
+                        .setKey(ManyKeys.rangeStart())
+                        .setRangeEnd(ManyKeys.rangeEnd())
+                        .setCountOnly(true)
+                        .build())
+                .getCount();
+    }
+
+    @Test
+    void delete_size_is_not_limited_by_the_heap() throws Exception {
+        ManyKeys.write(cluster.api(LARGE), KEYS);
+
+        assertThat(cluster.api(SMALL)
+                        .kv()
+                        .deleteRange(ManyKeys.deleteRequest().build())
+                        .getDeleted())
+                .isEqualTo(KEYS);
+
+        restartSmallMember();
+        assertThat(countKeys()).isZero();
+    }
+
+    @Test
+    void leased_and_long_keys_raise_an_alarm_before_exhausting_the_heap() {
+        ApiClient api = cluster.api(LARGE);
+        long lease = api.grant(3600);
+        fillUntilAlarm(900, lease);
+        var _ = api.lease()
+                .leaseRevoke(LeaseRevokeRequest.newBuilder().setID(lease).build());
+        assertThat(countKeys()).isZero();
+        disarmAndWrite();
+
+        fillUntilAlarm(10_000, 0);
+        restartSmallMember();
+        var _ = api.kv().deleteRange(ManyKeys.deleteRequest().build());
+        assertThat(countKeys()).isZero();
+        disarmAndWrite();
+    }
+
+    private void fillUntilAlarm(int keyBytes, long lease) {
+        ByteString padding = ByteString.copyFrom(new byte[keyBytes]);
+        int keysPerTxn = (256 << 10) / keyBytes;
+        assertThatThrownBy(() -> {
+                    for (int next = 0; (long) next * keyBytes < 128 << 20; ) {
+                        TxnRequest.Builder txn = TxnRequest.newBuilder();
+                        for (int i = 0; i < keysPerTxn; i++) {
+                            txn.addSuccess(RequestOp.newBuilder()
+                                    .setRequestPut(PutRequest.newBuilder()
+                                            .setKey(ManyKeys.key(next++).concat(padding))
+                                            .setLease(lease)));
+                        }
+                        var _ = cluster.api(LARGE).kv().txn(txn.build());
+                    }
+                })
+                .hasMessageContaining("database space exceeded");
+        assertThat(alarm().getMemberID()).isEqualTo(cluster.id(SMALL));
+    }
+
+    private AlarmMember alarm() {
+        return cluster.api(LARGE)
+                .maintenance()
+                .alarm(AlarmRequest.getDefaultInstance())
+                .getAlarms(0);
+    }
+
+    private void disarmAndWrite() {
+        var _ = cluster.api(LARGE)
+                .maintenance()
+                .alarm(AlarmRequest.newBuilder()
+                        .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
+                        .setMemberID(cluster.id(SMALL))
+                        .setAlarm(alarm().getAlarm())
+                        .build());
+        assertThat(cluster.api(SMALL).put("other", "value")).isPositive();
+    }
+}
