@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- What the tests themselves say (seeds, figures) is shown; what the libraries of the clients say is not. -->
+<!-- Shows the tests' own output (seeds, measurements); client libraries log only errors. -->
 <configuration>
   <appender name="console" class="ch.qos.logback.core.ConsoleAppender">
     <encoder>

@@ -25,11 +25,11 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** What an operator asks of one member before a change of version, and sees on all. */
+/** A downgrade requested from one member takes effect on all members. */
 @OnEveryServer(Members.ONE)
 @Timeout(300)
 class ClusterDowngradeTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private final Path directory;
     private final Cluster cluster;
@@ -62,7 +62,7 @@ class ClusterDowngradeTest {
     private void awaitVersion(String version) {
         Await.until(
                 version + " on all members",
-                PATIENCE,
+                TIMEOUT,
                 () -> IntStream.range(0, cluster.size())
                         .allMatch(member -> status(member).getStorageVersion().equals(version)
                                 && ServerHttp.get(cluster.server(member), "/version")
@@ -71,7 +71,7 @@ class ClusterDowngradeTest {
     }
 
     @Test
-    void every_member_shows_it_and_can_take_it_back() {
+    void downgrade_is_visible_on_every_member_and_can_be_cancelled() {
         awaitVersion("3.7.0");
         int follower = (cluster.leader() + 1) % cluster.size();
         assertThat(downgrade(follower, DowngradeAction.VALIDATE)).isEqualTo("3.7");

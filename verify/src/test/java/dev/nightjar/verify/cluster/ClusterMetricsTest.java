@@ -21,10 +21,10 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What boards and alert rules show of a cluster whose member dies, as the metrics of the others tell it. */
+/** Peer metrics, as used by dashboards and alert rules, before and after a member dies. */
 @OnEveryServer(Members.ONE)
 class ClusterMetricsTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private final Path directory;
     private final Cluster cluster;
@@ -40,13 +40,13 @@ class ClusterMetricsTest {
         FreshServer.deleteTree(directory);
     }
 
-    /** Waits until there are all of these series with a value that matches. */
+    /** Waits until each series exists with a value that matches the regular expression {@code value}. */
     private void awaitSeries(int member, String value, List<String> series) {
         for (String name : series) {
             Pattern line = Pattern.compile("(?m)^" + Pattern.quote(name) + " " + value + "$");
             Await.until(
                     name + " is " + value,
-                    PATIENCE,
+                    TIMEOUT,
                     () -> line.matcher(ServerHttp.get(cluster.server(member), "/metrics")
                                     .body())
                             .find());
@@ -54,20 +54,23 @@ class ClusterMetricsTest {
     }
 
     @Test
-    void the_leader_shows_whom_it_reaches_and_whom_not() {
+    void leader_reports_active_and_disconnected_peers() {
         int leader = cluster.leader();
         int victim = (leader + 1) % 3;
         String self = Long.toHexString(cluster.id(leader));
         String other = Long.toHexString(cluster.id(victim));
-        String pair = "{Local=\"" + self + "\",Remote=\"" + other + "\"}";
-        String to = "{To=\"" + other + "\"}";
+        String peerLabels = "{Local=\"" + self + "\",Remote=\"" + other + "\"}";
+        String toLabel = "{To=\"" + other + "\"}";
         cluster.api(leader).put("key", "value");
-        awaitSeries(leader, "1", List.of("etcd_network_active_peers" + pair, "etcd_network_known_peers" + pair));
+        awaitSeries(
+                leader,
+                "1",
+                List.of("etcd_network_active_peers" + peerLabels, "etcd_network_known_peers" + peerLabels));
         awaitSeries(
                 leader,
                 "[1-9].*",
                 List.of(
-                        "etcd_network_peer_sent_bytes_total" + to,
+                        "etcd_network_peer_sent_bytes_total" + toLabel,
                         "etcd_network_peer_received_bytes_total{From=\"" + other + "\"}",
                         "etcd_network_peer_round_trip_time_seconds_bucket{To=\"" + other + "\",le=\"0.8192\"}",
                         "etcd_network_peer_round_trip_time_seconds_bucket{To=\"" + other + "\",le=\"+Inf\"}"));
@@ -78,8 +81,10 @@ class ClusterMetricsTest {
         awaitSeries(
                 leader,
                 "[1-9].*",
-                List.of("etcd_network_peer_sent_failures_total" + to, "etcd_network_disconnected_peers_total" + pair));
-        awaitSeries(leader, "0", List.of("etcd_network_active_peers" + pair));
-        awaitSeries(leader, "1", List.of("etcd_network_known_peers" + pair));
+                List.of(
+                        "etcd_network_peer_sent_failures_total" + toLabel,
+                        "etcd_network_disconnected_peers_total" + peerLabels));
+        awaitSeries(leader, "0", List.of("etcd_network_active_peers" + peerLabels));
+        awaitSeries(leader, "1", List.of("etcd_network_known_peers" + peerLabels));
     }
 }

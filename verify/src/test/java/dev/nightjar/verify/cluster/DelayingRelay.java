@@ -25,7 +25,7 @@ public final class DelayingRelay implements AutoCloseable {
     private final long delayNanos;
     private final long bytesPerSecond;
 
-    /** An empty chunk is the end of the stream. */
+    /** An empty chunk marks the end of the stream. */
     @SuppressWarnings("ArrayRecordComponent") // never compared
     private record Chunk(byte[] bytes, long dueNanos) {}
 

@@ -34,7 +34,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The members of a new cluster find each other through another server. */
+/** Bootstrap of a new cluster through a v3 discovery service. */
 @OnEveryServer(Members.ONE)
 @Timeout(300)
 final class DiscoveryTest {
@@ -62,7 +62,7 @@ final class DiscoveryTest {
         FreshServer.deleteTree(directory);
     }
 
-    private Bootstrap learn(String name, String... more) throws Exception {
+    private Bootstrap discover(String name, String... extraFlags) throws Exception {
         Map<String, String> flags = new HashMap<>(Map.of(
                 "data-dir",
                 directory.resolve(name).toString(),
@@ -74,77 +74,76 @@ final class DiscoveryTest {
                 "t",
                 "discovery-endpoints",
                 "127.0.0.1:1,http://" + service.endpoint()));
-        for (int i = 0; i < more.length; i += 2) {
-            flags.put(more[i], more[i + 1]);
+        for (int i = 0; i < extraFlags.length; i += 2) {
+            flags.put(extraFlags[i], extraFlags[i + 1]);
         }
         return FirstStart.learn(ServerConfig.of(flags));
     }
 
     @Test
-    void as_many_members_as_are_wanted_make_a_cluster_and_no_more() throws Exception {
+    void cluster_forms_at_the_configured_size_and_rejects_further_members() throws Exception {
         api.put("/_etcd/registry/t/_config/size", "3");
         try (ExecutorService members = Executors.newVirtualThreadPerTaskExecutor()) {
-            List<Callable<Bootstrap>> starts = List.of(() -> learn("a"), () -> learn("b"), () -> learn("c"));
-            List<Future<Bootstrap>> all = members.invokeAll(starts);
+            List<Callable<Bootstrap>> starts = List.of(() -> discover("a"), () -> discover("b"), () -> discover("c"));
+            List<Future<Bootstrap>> bootstraps = members.invokeAll(starts);
 
-            Bootstrap first = all.getFirst().get();
+            Bootstrap first = bootstraps.getFirst().get();
             assertThat(first.members())
                     .flatExtracting(member -> member.getPeerURLsList())
                     .containsExactlyInAnyOrder(
                             "http://a.invalid:2380", "http://b.invalid:2380", "http://c.invalid:2380");
-            for (Future<Bootstrap> each : all) {
-                assertThat(each.get().members()).isEqualTo(first.members());
-                assertThat(each.get().voters()).hasSize(3);
-                assertThat(each.get().identity().clusterId())
+            for (Future<Bootstrap> bootstrap : bootstraps) {
+                assertThat(bootstrap.get().members()).isEqualTo(first.members());
+                assertThat(bootstrap.get().voters()).hasSize(3);
+                assertThat(bootstrap.get().identity().clusterId())
                         .isEqualTo(first.identity().clusterId());
             }
-            MemberId again = learn("a").identity().memberId();
-            assertThat(again).isEqualTo(first.identity().memberId());
+            MemberId restartedId = discover("a").identity().memberId();
+            assertThat(restartedId).isEqualTo(first.identity().memberId());
         }
-        assertThatThrownBy(() -> learn("d"))
+        assertThatThrownBy(() -> discover("d"))
                 .isInstanceOf(BootstrapException.class)
                 .hasMessage("discovery: cluster is full");
     }
 
     @Test
-    void somebody_has_to_say_how_many_there_are_to_be() {
-        assertThatThrownBy(() -> learn("a")).hasMessage("discovery: size key not found");
+    void missing_or_invalid_size_key_is_rejected() {
+        assertThatThrownBy(() -> discover("a")).hasMessage("discovery: size key not found");
         api.put("/_etcd/registry/t/_config/size", "0");
-        assertThatThrownBy(() -> learn("a")).hasMessage("discovery: size key is bad");
+        assertThatThrownBy(() -> discover("a")).hasMessage("discovery: size key is bad");
     }
 
     @Test
-    void a_member_logs_in_where_that_is_asked_for() throws Exception {
+    void member_authenticates_with_a_password() throws Exception {
         api.put("/_etcd/registry/t/_config/size", "1");
         var _ = Accounts.enable(api);
 
-        assertThatThrownBy(() -> learn("a", "discovery-user", "root", "discovery-password", "wrong"))
+        assertThatThrownBy(() -> discover("a", "discovery-user", "root", "discovery-password", "wrong"))
                 .hasMessageContaining("authentication failed, invalid user ID or password");
-        assertThat(learn("a", "discovery-user", "root", "discovery-password", "root")
+        assertThat(discover("a", "discovery-user", "root", "discovery-password", "root")
                         .members())
                 .hasSize(1);
     }
 
     @Test
-    void a_member_shows_a_certificate_where_that_is_asked_for() throws Exception {
+    void member_authenticates_with_a_client_certificate() throws Exception {
         CertificateFiles files = new CertificateFiles(directory);
         String certificate = files.certificate("anybody").toString();
         String key = files.key("anybody").toString();
-        String authority = files.authority().toString();
-        List<String> flags =
-                List.of("--cert-file=" + certificate, "--key-file=" + key, "--trusted-ca-file=" + authority);
+        String caFile = files.authority().toString();
+        List<String> flags = List.of("--cert-file=" + certificate, "--key-file=" + key, "--trusted-ca-file=" + caFile);
         try (ServerUnderTest secure = kind.on(directory.resolve("secure"), flags)) {
             secure.start();
             try (ApiClient client = new ApiClient(secure.endpoint(), files.client("anybody"))) {
                 client.put("/_etcd/registry/t/_config/size", "1");
             }
-            String[] access = {
+            String[] tlsFlags = {
                 "discovery-endpoints", secure.endpoint(),
                 "discovery-cert", certificate,
                 "discovery-key", key,
-                "discovery-cacert", authority
+                "discovery-cacert", caFile
             };
-            assertThat(learn("a", access).members()).hasSize(1);
+            assertThat(discover("a", tlsFlags).members()).hasSize(1);
         }
     }
 }

@@ -50,7 +50,7 @@ import org.slf4j.LoggerFactory;
 class DistanceBenchmarkTest {
     private static final Logger LOG = LoggerFactory.getLogger(DistanceBenchmarkTest.class);
     private static final int RTT_MILLIS = Integer.getInteger("nightjar.rtt.millis", 50);
-    private static final long LINK_BYTES = Long.getLong("nightjar.link.megabytes", 1_000_000) * 1_000_000;
+    private static final long LINK_BYTES_PER_SECOND = Long.getLong("nightjar.link.megabytes", 1_000_000) * 1_000_000;
     private static final int SECONDS = Integer.getInteger("nightjar.seconds", 3);
     private static final int WARMUP_SECONDS = Integer.getInteger("nightjar.warmup.seconds", 10);
     private static final String LOADS = System.getProperty("nightjar.loads", "");
@@ -70,9 +70,10 @@ class DistanceBenchmarkTest {
     @MethodSource("dev.nightjar.verify.driver.ServerKind#selected()")
     void latency_and_throughput(ServerKind kind, @TempDir Path directory) {
         start(kind, directory);
-        int leading = IntStream.range(0, 3).filter(this::leads).findFirst().orElseThrow();
-        ApiClient leader = clients.get(leading);
-        ApiClient follower = clients.get((leading + 1) % 3);
+        int leaderIndex =
+                IntStream.range(0, 3).filter(this::isLeader).findFirst().orElseThrow();
+        ApiClient leader = clients.get(leaderIndex);
+        ApiClient follower = clients.get((leaderIndex + 1) % 3);
         LOG.info("{}, round trip {} ms", kind, RTT_MILLIS);
 
         measure(
@@ -81,13 +82,13 @@ class DistanceBenchmarkTest {
                 300,
                 i -> puts(clients.get(i % 3), 256).accept(i));
         for (ApiClient client : List.of(leader, follower)) {
-            String at = client == leader ? " at the leader" : " at a follower";
-            measure("1 writer" + at, SECONDS, 1, puts(client, 256));
-            measure("10 writers" + at, SECONDS, 10, puts(client, 256));
-            measure("300 writers" + at, SECONDS, 300, puts(client, 256));
-            measure("200 writers of 16 KB" + at, SECONDS, 200, puts(client, 16_000));
+            String suffix = client == leader ? " at the leader" : " at a follower";
+            measure("1 writer" + suffix, SECONDS, 1, puts(client, 256));
+            measure("10 writers" + suffix, SECONDS, 10, puts(client, 256));
+            measure("300 writers" + suffix, SECONDS, 300, puts(client, 256));
+            measure("200 writers of 16 KB" + suffix, SECONDS, 200, puts(client, 16_000));
             measure(
-                    "10 readers" + at,
+                    "10 readers" + suffix,
                     SECONDS,
                     10,
                     _ -> assertThat(client.revision()).isPositive());
@@ -98,7 +99,7 @@ class DistanceBenchmarkTest {
                 () -> measure("500 writers of 40 KB at the leader", SECONDS, 500, puts(leader, 40_000)));
         try (RenewalCall call = RenewalCall.open(follower)) {
             measure(
-                    "renewals at a follower meanwhile",
+                    "concurrent renewals at a follower",
                     SECONDS,
                     1,
                     _ -> assertThat(call.renew(lease)).isPositive());
@@ -109,7 +110,7 @@ class DistanceBenchmarkTest {
     private void start(ServerKind kind, Path directory) {
         List<Integer> ports = IntStream.range(0, 3).mapToObj(_ -> Ports.free()).toList();
         List<String> urls = ports.stream().map(this::advertisedUrl).toList();
-        String all =
+        String initialCluster =
                 IntStream.range(0, 3).mapToObj(i -> "m" + i + "=" + urls.get(i)).collect(Collectors.joining(","));
         for (int i = 0; i < 3; i++) {
             ServerUnderTest server = kind.on(
@@ -118,7 +119,7 @@ class DistanceBenchmarkTest {
                             "--name=m" + i,
                             "--listen-peer-urls=http://127.0.0.1:" + ports.get(i),
                             "--initial-advertise-peer-urls=" + urls.get(i),
-                            "--initial-cluster=" + all,
+                            "--initial-cluster=" + initialCluster,
                             "--election-timeout=" + Math.max(1000, 10 * RTT_MILLIS),
                             "--quota-backend-bytes=8000000000"));
             servers.add(server);
@@ -132,11 +133,11 @@ class DistanceBenchmarkTest {
         if (RTT_MILLIS == 0) {
             return "http://127.0.0.1:" + port;
         }
-        relays.add(new DelayingRelay(port, Duration.ofMillis(RTT_MILLIS).dividedBy(2), LINK_BYTES));
+        relays.add(new DelayingRelay(port, Duration.ofMillis(RTT_MILLIS).dividedBy(2), LINK_BYTES_PER_SECOND));
         return "http://127.0.0.1:" + relays.getLast().port();
     }
 
-    private boolean leads(int member) {
+    private boolean isLeader(int member) {
         StatusResponse status = clients.get(member).maintenance().status(StatusRequest.getDefaultInstance());
         return status.getLeader() == status.getHeader().getMemberId();
     }
@@ -151,7 +152,7 @@ class DistanceBenchmarkTest {
         if (!name.equals("warm-up") && !name.contains(LOADS)) {
             return;
         }
-        List<Long> nanos = Collections.synchronizedList(new ArrayList<>());
+        List<Long> latencyNanos = Collections.synchronizedList(new ArrayList<>());
         AtomicInteger errors = new AtomicInteger();
         long start = System.nanoTime();
         long end = start + TimeUnit.SECONDS.toNanos(seconds);
@@ -161,21 +162,21 @@ class DistanceBenchmarkTest {
                         for (long before = System.nanoTime(); end - before > 0; before = System.nanoTime()) {
                             try {
                                 operation.accept(caller);
-                                nanos.add(System.nanoTime() - before);
+                                latencyNanos.add(System.nanoTime() - before);
                             } catch (StatusRuntimeException e) {
                                 errors.incrementAndGet();
                             }
                         }
                     }));
         }
-        assertThat(nanos).as(name).isNotEmpty();
-        nanos.sort(null);
+        assertThat(latencyNanos).as(name).isNotEmpty();
+        latencyNanos.sort(null);
         LOG.info(
                 "{}: {}/s, median {} us, max {} ms, {} errors",
                 name,
-                nanos.size() * 1_000_000_000L / (System.nanoTime() - start),
-                nanos.get(nanos.size() / 2) / 1000,
-                nanos.getLast() / 1_000_000,
+                latencyNanos.size() * 1_000_000_000L / (System.nanoTime() - start),
+                latencyNanos.get(latencyNanos.size() / 2) / 1000,
+                latencyNanos.getLast() / 1_000_000,
                 errors);
     }
 }

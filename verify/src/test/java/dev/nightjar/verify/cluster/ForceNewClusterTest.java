@@ -21,44 +21,44 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** A member whose cluster waits for another one that never comes goes on alone. */
+/** {@code --force-new-cluster} recovers a member whose only peer was added but never started. */
 @OnEveryServer(Members.ONE)
 @Timeout(300)
 final class ForceNewClusterTest {
     private final Path directory;
-    private final ServerUnderTest before;
-    private final ServerUnderTest after;
+    private final ServerUnderTest original;
+    private final ServerUnderTest forced;
 
     ForceNewClusterTest(ServerKind kind) throws IOException {
         directory = FreshServer.newDirectory();
-        before = kind.on(directory.resolve("before"), List.of());
-        after = kind.on(directory.resolve("after"), List.of("--force-new-cluster"));
-        after.collideWith(before, ServerUnderTest.Collision.DATA_DIRECTORY);
+        original = kind.on(directory.resolve("before"), List.of());
+        forced = kind.on(directory.resolve("after"), List.of("--force-new-cluster"));
+        forced.collideWith(original, ServerUnderTest.Collision.DATA_DIRECTORY);
     }
 
     @AfterEach
     void stop() {
-        before.close();
-        after.close();
+        original.close();
+        forced.close();
         FreshServer.deleteTree(directory);
     }
 
     @Test
-    void it_has_all_its_data_and_knows_nobody_else() {
+    void member_keeps_its_data_and_drops_all_other_members() {
         long revision;
-        before.start();
-        try (ApiClient api = new ApiClient(before.endpoint())) {
+        original.start();
+        try (ApiClient api = new ApiClient(original.endpoint())) {
             revision = api.put("key", "value");
             var _ = api.cluster()
                     .memberAdd(MemberAddRequest.newBuilder()
                             .addPeerURLs("http://127.0.0.1:1")
                             .build());
         }
-        before.kill();
+        original.kill();
 
         for (int start = 0; start < 2; start++) {
-            after.start();
-            try (ApiClient api = new ApiClient(after.endpoint())) {
+            forced.start();
+            try (ApiClient api = new ApiClient(forced.endpoint())) {
                 assertThat(api.cluster()
                                 .memberList(MemberListRequest.newBuilder()
                                         .setLinearizable(true)
@@ -69,7 +69,7 @@ final class ForceNewClusterTest {
                 assertThat(api.revision()).isEqualTo(revision + start);
                 assertThat(api.put("key", "next")).isEqualTo(revision + start + 1);
             }
-            after.kill();
+            forced.kill();
         }
     }
 }

@@ -34,12 +34,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** A member without a vote sends clients away, which may be far behind without knowing it. */
+/** A learner rejects most requests, because it may lag arbitrarily far behind the leader. */
 @OnEveryServer(Members.ONE)
 @Timeout(300)
 final class LearnerTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
-    private static final String REFUSAL = "etcdserver: rpc not supported for learner";
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final String NOT_SUPPORTED = "etcdserver: rpc not supported for learner";
     private static final RangeRequest KEY =
             RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8("key")).build();
 
@@ -60,11 +60,14 @@ final class LearnerTest {
     }
 
     @Test
-    void it_serves_little_until_it_is_promoted() {
+    void learner_rejects_most_requests_until_promoted() {
         cluster.api(0).put("key", "value");
         ApiClient api = cluster.api(cluster.addLearner());
-        RangeRequest local = KEY.toBuilder().setSerializable(true).build();
-        Await.until("the key", PATIENCE, () -> api.kv().range(local).getCount() == 1);
+        RangeRequest serializable = KEY.toBuilder().setSerializable(true).build();
+        Await.until(
+                "the key is replicated",
+                TIMEOUT,
+                () -> api.kv().range(serializable).getCount() == 1);
         long id = api.maintenance()
                 .status(StatusRequest.getDefaultInstance())
                 .getHeader()
@@ -80,35 +83,35 @@ final class LearnerTest {
                 () -> api.cluster().memberList(MemberListRequest.getDefaultInstance()),
                 () -> api.maintenance().hashKV(HashKVRequest.getDefaultInstance()),
                 () -> api.maintenance().alarm(AlarmRequest.getDefaultInstance()))) {
-            assertThatThrownBy(call).hasMessageEndingWith(REFUSAL);
+            assertThatThrownBy(call).hasMessageEndingWith(NOT_SUPPORTED);
         }
         try (WatchCall watch = WatchCall.open(api);
                 RenewalCall renewals = RenewalCall.open(api)) {
-            assertThat(watch.end().getDescription()).isEqualTo(REFUSAL);
-            assertThat(renewals.end().getDescription()).isEqualTo(REFUSAL);
+            assertThat(watch.end().getDescription()).isEqualTo(NOT_SUPPORTED);
+            assertThat(renewals.end().getDescription()).isEqualTo(NOT_SUPPORTED);
         }
-        Await.until("its promotion", PATIENCE, () -> isPromoted(id));
+        Await.until("the learner is promoted", TIMEOUT, () -> tryPromote(id));
         if (isNightjar) {
             assertThat(api.kv().range(KEY).getCount()).isOne();
             assertThat(api.grant(60)).isNotZero();
         } else {
-            Await.until("its service", PATIENCE, () -> serves(api));
+            Await.until("the promoted member serves reads", TIMEOUT, () -> servesReads(api));
         }
     }
 
-    private boolean isPromoted(long id) {
+    private boolean tryPromote(long id) {
         try {
             var _ = cluster.api(0)
                     .cluster()
                     .memberPromote(MemberPromoteRequest.newBuilder().setID(id).build());
             return true;
         } catch (StatusRuntimeException e) {
-            return false; // the leader has not heard from it for long enough
+            return false; // the leader does not consider the learner in sync yet
         }
     }
 
-    /** On etcd it may be the last to learn what it is. */
-    private static boolean serves(ApiClient api) {
+    /** An etcd learner may apply its own promotion after the promote call has returned. */
+    private static boolean servesReads(ApiClient api) {
         try {
             return api.kv().range(KEY).getCount() == 1;
         } catch (StatusRuntimeException e) {

@@ -32,7 +32,9 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Members that are known by DNS names, as pods are. The names are in a hosts file, the addresses in 127.0.0.0/8. */
+/**
+ * Members addressed by DNS name, like Kubernetes pods. Names resolve through a hosts file to addresses in 127.0.0.0/8.
+ */
 @EnabledOnOs(OS.LINUX)
 class PeerNamesTest {
     /** Well below the 30 seconds for which the JVM caches an address by default. */
@@ -63,7 +65,7 @@ class PeerNamesTest {
     private void publish(String name, String... newAddresses) throws IOException {
         addresses.put(name, List.of(newAddresses));
         List<String> lines = new ArrayList<>();
-        addresses.forEach((host, all) -> all.forEach(address -> lines.add(address + " " + host)));
+        addresses.forEach((host, hostAddresses) -> hostAddresses.forEach(address -> lines.add(address + " " + host)));
         Path next = Files.write(directory.resolve("hosts.next"), lines);
         Files.move(next, directory.resolve("hosts"), StandardCopyOption.ATOMIC_MOVE);
     }
@@ -80,7 +82,7 @@ class PeerNamesTest {
         return server;
     }
 
-    private String listenAt(String address) {
+    private String listenFlag(String address) {
         return "--listen-peer-urls=" + url(address);
     }
 
@@ -111,7 +113,7 @@ class PeerNamesTest {
             publish(names.get(i), "127.0.0.1" + i);
         }
         for (int i = 0; i < 3; i++) {
-            member(names.get(i), cluster).launchWith(listenAt("127.0.0.1" + i));
+            member(names.get(i), cluster).launchWith(listenFlag("127.0.0.1" + i));
         }
         servers.forEach(PeerNamesTest::awaitReady);
 
@@ -121,7 +123,7 @@ class PeerNamesTest {
             String next = "127.0.0.2" + i;
             var _ = server.terminate();
             publish(names.get(i));
-            server.launchWith(listenAt(next));
+            server.launchWith(listenFlag(next));
             server.output().await("peer became active", ServerUnderTest.START_LIMIT);
             if (i == 0) {
                 publish(names.get(i), next);
@@ -137,10 +139,10 @@ class PeerNamesTest {
     }
 
     @Test
-    void a_first_start_waits_for_names_that_do_not_resolve_yet() throws IOException {
+    void bootstrap_waits_for_unresolved_names() throws IOException {
         publish("a");
         ServerUnderTest first = member("a", "a=" + url("127.0.0.10"));
-        first.launchWith(listenAt("127.0.0.10"));
+        first.launchWith(listenFlag("127.0.0.10"));
         first.output().await(UNRESOLVED, ServerUnderTest.START_LIMIT);
         publish("a", "127.0.0.10");
         awaitReady(first);
@@ -153,7 +155,7 @@ class PeerNamesTest {
             Await.untilTaken("member add", RECONNECT_LIMIT, () -> api.cluster().memberAdd(add));
         }
         ServerUnderTest second = member("b", "a=" + url("alias") + ",b=" + url("b"));
-        second.launchWith(listenAt("127.0.0.11"), "--initial-cluster-state=existing");
+        second.launchWith(listenFlag("127.0.0.11"), "--initial-cluster-state=existing");
         second.output().await(UNRESOLVED, ServerUnderTest.START_LIMIT);
         publish("alias", "127.0.0.10");
         publish("b", "127.0.0.11");

@@ -21,7 +21,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** What an operator's script does to a healthy cluster of processes, without retries. */
+/** Runs a typical operator script, without retries, against a healthy cluster of processes. */
 @Timeout(300)
 final class RoutineOperationsTest {
 
@@ -33,7 +33,8 @@ final class RoutineOperationsTest {
             int first = (leader + 1) % 3;
             int second = (leader + 2) % 3;
 
-            // Adding needs steady connections to all three. The one between the followers is the youngest.
+            // Member add requires stable connections to all three members. The one between the followers is established
+            // last.
             MemberAddRequest add = MemberAddRequest.newBuilder()
                     .addPeerURLs(cluster.nextPeerUrl())
                     .setIsLearner(true)

@@ -22,11 +22,9 @@ import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Clients that wait for a compaction that takes long: it drops few records at a time and pauses in between. */
+/** Clients waiting for a physical compaction that is slowed down by small batches and long pauses. */
 class CompactionWaitTest {
-    /**
-     * Keys of which a compaction takes a few pauses, and some for which it takes longer than a server takes to stop.
-     */
+    /** Compacting {@code FEW_KEYS} takes a few pauses; compacting {@code MANY_KEYS} takes longer than a shutdown. */
     private static final int FEW_KEYS = 200;
 
     private static final int MANY_KEYS = 2000;
@@ -50,17 +48,18 @@ class CompactionWaitTest {
                         .build());
     }
 
-    private static String outcome(ListenableFuture<CompactionResponse> answer) throws Exception {
+    private static String outcome(ListenableFuture<CompactionResponse> response) throws Exception {
         try {
-            return "@" + answer.get(60, TimeUnit.SECONDS).getHeader().getRevision();
+            return "@" + response.get(60, TimeUnit.SECONDS).getHeader().getRevision();
         } catch (ExecutionException e) {
             return String.valueOf(Objects.requireNonNull(e.getCause()).getMessage());
         }
     }
 
-    private static boolean isAnswered(ListenableFuture<CompactionResponse> answer, long millis) throws Exception {
+    private static boolean completesWithin(ListenableFuture<CompactionResponse> response, long millis)
+            throws Exception {
         try {
-            var _ = answer.get(millis, TimeUnit.MILLISECONDS);
+            var _ = response.get(millis, TimeUnit.MILLISECONDS);
             return true;
         } catch (TimeoutException e) {
             return false;
@@ -68,40 +67,40 @@ class CompactionWaitTest {
     }
 
     @Test
-    void all_that_wait_are_answered_when_history_is_gone_and_those_that_left_hold_nobody_up() throws Exception {
+    void waiters_complete_after_the_compaction_and_cancelled_waiters_block_nothing() throws Exception {
         long revision = overwrite(FEW_KEYS);
-        List<ListenableFuture<CompactionResponse>> answers = new ArrayList<>();
+        List<ListenableFuture<CompactionResponse>> responses = new ArrayList<>();
         for (int i = 0; i < CLIENTS; i++) {
-            answers.add(compact(revision));
+            responses.add(compact(revision));
         }
-        assertThat(isAnswered(answers.getFirst(), PAUSE_MILLIS / 2)).isFalse();
+        assertThat(completesWithin(responses.getFirst(), PAUSE_MILLIS / 2)).isFalse();
         for (int i = 1; i < CLIENTS; i += 2) {
-            assertThat(answers.get(i).cancel(true)).isTrue();
+            assertThat(responses.get(i).cancel(true)).isTrue();
         }
-        // Everything else goes on meanwhile.
+        // Writes proceed during the compaction.
         assertThat(fresh.api().put("other", "v")).isEqualTo(revision + 1);
-        assertThat(outcome(answers.getFirst())).isEqualTo("@" + (revision + 1));
+        assertThat(outcome(responses.getFirst())).isEqualTo("@" + (revision + 1));
         for (int i = 2; i < CLIENTS; i += 2) {
-            assertThat(outcome(answers.get(i)))
+            assertThat(outcome(responses.get(i)))
                     .isEqualTo("OUT_OF_RANGE: etcdserver: mvcc: required revision has been compacted");
         }
     }
 
     @Test
-    void a_server_that_stops_while_they_wait_ends_in_time_and_says_so() throws Exception {
+    void shutdown_is_not_delayed_and_fails_waiters_with_unavailable() throws Exception {
         long revision = overwrite(MANY_KEYS);
-        List<ListenableFuture<CompactionResponse>> answers = new ArrayList<>();
+        List<ListenableFuture<CompactionResponse>> responses = new ArrayList<>();
         for (int i = 0; i < CLIENTS; i++) {
-            answers.add(compact(revision));
+            responses.add(compact(revision));
         }
-        assertThat(isAnswered(answers.getFirst(), 100)).isFalse();
+        assertThat(completesWithin(responses.getFirst(), 100)).isFalse();
         var _ = fresh.server().terminate();
-        for (ListenableFuture<CompactionResponse> answer : answers) {
-            assertThat(outcome(answer)).startsWith("UNAVAILABLE");
+        for (ListenableFuture<CompactionResponse> response : responses) {
+            assertThat(outcome(response)).startsWith("UNAVAILABLE");
         }
         fresh.server().start();
-        try (ApiClient again = new ApiClient(fresh.server().endpoint())) {
-            assertThat(again.revision()).isEqualTo(revision);
+        try (ApiClient restarted = new ApiClient(fresh.server().endpoint())) {
+            assertThat(restarted.revision()).isEqualTo(revision);
         }
     }
 }

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** What an operator does before a change of version: to lower the cluster's, and to choose who leads. */
+/** The Downgrade and MoveLeader RPCs on a single member. */
 @OnEveryServer(Members.ONE)
 class DowngradeTest {
     private final ServerKind kind;
@@ -62,25 +62,25 @@ class DowngradeTest {
                 .getVersion();
     }
 
-    private static void assertRefused(ThrowingCallable call, String message) {
+    private static void assertRejected(ThrowingCallable call, String message) {
         assertThatThrownBy(call).hasMessage(message);
     }
 
     @Test
-    void only_the_version_before_can_be_gone_back_to() {
+    void only_the_previous_minor_version_is_a_valid_target() {
         assertThat(downgrade(DowngradeAction.VALIDATE, "3.6")).isEqualTo("3.7");
         assertThat(downgrade(DowngradeAction.VALIDATE, "3.6.11")).isEqualTo("3.7");
         for (String other : List.of("3.5", "3.7", "3.8", "2.6", "4.6")) {
-            assertRefused(
+            assertRejected(
                     () -> downgrade(DowngradeAction.VALIDATE, other),
                     "INVALID_ARGUMENT: etcdserver: invalid downgrade target version");
         }
-        for (String nonsense : List.of("", "3", "x", "3.x", "3.6.x", "-3.6")) {
-            assertRefused(
-                    () -> downgrade(DowngradeAction.ENABLE, nonsense),
+        for (String malformed : List.of("", "3", "x", "3.x", "3.6.x", "-3.6")) {
+            assertRejected(
+                    () -> downgrade(DowngradeAction.ENABLE, malformed),
                     "INVALID_ARGUMENT: etcdserver: wrong downgrade target version format");
         }
-        assertRefused(
+        assertRejected(
                 () -> api.maintenance()
                         .downgrade(
                                 DowngradeRequest.newBuilder().setActionValue(7).build()),
@@ -88,30 +88,31 @@ class DowngradeTest {
     }
 
     @Test
-    void a_downgrade_is_shown_outlives_a_restart_and_can_be_taken_back() throws Exception {
+    void downgrade_is_reported_survives_a_restart_and_can_be_cancelled() throws Exception {
         assertThat(downgrade(DowngradeAction.ENABLE, "3.6")).isEqualTo("3.7");
-        assertRefused(
+        assertRejected(
                 () -> downgrade(DowngradeAction.ENABLE, "3.6"),
                 "FAILED_PRECONDITION: etcdserver: cluster has a downgrade job in progress");
         Await.until(
-                "the version is lowered",
+                "the storage version is downgraded",
                 Duration.ofSeconds(60),
-                () -> StoreSpace.status(api).getStorageVersion().equals("3.6.0"));
+                () -> QuotaSupport.status(api).getStorageVersion().equals("3.6.0"));
         api.close();
         server.kill();
         server.start();
         api = new ApiClient(server.endpoint());
-        assertThat(StoreSpace.status(api).getDowngradeInfo().getEnabled()).isTrue();
-        assertThat(StoreSpace.status(api).getDowngradeInfo().getTargetVersion()).isEqualTo("3.6.0");
+        assertThat(QuotaSupport.status(api).getDowngradeInfo().getEnabled()).isTrue();
+        assertThat(QuotaSupport.status(api).getDowngradeInfo().getTargetVersion())
+                .isEqualTo("3.6.0");
 
         assertThat(downgrade(DowngradeAction.CANCEL, "")).isEqualTo("3.6");
-        assertThat(StoreSpace.status(api).getDowngradeInfo().getEnabled()).isFalse();
+        assertThat(QuotaSupport.status(api).getDowngradeInfo().getEnabled()).isFalse();
         Await.until(
-                "the version is back",
+                "the storage version is restored",
                 Duration.ofSeconds(60),
-                () -> StoreSpace.status(api).getStorageVersion().equals("3.7.0"));
+                () -> QuotaSupport.status(api).getStorageVersion().equals("3.7.0"));
         Await.until(
-                "the answer is of that version",
+                "the cluster version is restored",
                 Duration.ofSeconds(60),
                 () -> downgrade(DowngradeAction.CANCEL, "").equals("3.7"));
     }
@@ -122,11 +123,11 @@ class DowngradeTest {
     }
 
     @Test
-    void the_leader_can_be_told_to_lead_on_but_not_to_follow_a_stranger() {
-        long self = StoreSpace.status(api).getLeader();
+    void move_leader_accepts_the_current_leader_and_rejects_unknown_members() {
+        long self = QuotaSupport.status(api).getLeader();
         assertThat(moveLeader(self)).isEqualTo(MoveLeaderResponse.getDefaultInstance());
-        assertThat(StoreSpace.status(api).getLeader()).isEqualTo(self);
-        assertRefused(() -> moveLeader(0), "FAILED_PRECONDITION: etcdserver: bad leader transferee");
-        assertRefused(() -> moveLeader(self + 1), "FAILED_PRECONDITION: etcdserver: bad leader transferee");
+        assertThat(QuotaSupport.status(api).getLeader()).isEqualTo(self);
+        assertRejected(() -> moveLeader(0), "FAILED_PRECONDITION: etcdserver: bad leader transferee");
+        assertRejected(() -> moveLeader(self + 1), "FAILED_PRECONDITION: etcdserver: bad leader transferee");
     }
 }

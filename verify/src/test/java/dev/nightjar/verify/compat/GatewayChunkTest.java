@@ -54,7 +54,7 @@ class GatewayChunkTest {
     }
 
     @Test
-    void watch_responses_of_every_size() throws IOException {
+    void watch_response_of_any_size_is_one_chunk() throws IOException {
         InputStream watch = post("/v3/watch", WATCH + WATCH);
         assertThat(result(watch).has("created")).isTrue();
         assertThat(result(watch).has("created")).isTrue();
@@ -70,7 +70,7 @@ class GatewayChunkTest {
     }
 
     @Test
-    void responses_of_the_other_streaming_methods() throws IOException {
+    void response_of_any_other_streaming_method_is_one_chunk() throws IOException {
         fresh.api().hurry(3, i -> ApiClient.putRequest("k" + i, MEGABYTE));
         assertThat(results(post("/v3/maintenance/snapshot", "{}"))).hasSizeGreaterThan(1);
 
@@ -92,7 +92,7 @@ class GatewayChunkTest {
     void a_huge_chunk_is_not_held_in_memory_for_clients_that_do_not_read() throws IOException {
         assumeTrue(fresh.kind().isNightjar(), "etcd holds the whole message for each client");
         int keys = 30;
-        for (int i = 0; i < keys; i++) { // all at once they would exceed the request budget of this heap
+        for (int i = 0; i < keys; i++) { // concurrent puts would exceed the request budget of this heap
             var _ = fresh.api().kv().put(ApiClient.putRequest("k" + i, MEGABYTE));
         }
         List<InputStream> watches = new ArrayList<>();

@@ -20,19 +20,19 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * Sends bare HTTP requests, {@code METHOD PATH BODY}, and shows status and JSON of their answers, but for what two
- * servers never have in common, and white space. Owned by the test's thread.
+ * Sends raw HTTP requests of the form {@code METHOD PATH BODY} and renders the status and JSON of the response as
+ * script lines. White space is normalized and server-specific values are masked. Not thread-safe.
  */
 final class GatewayClient {
-    private static final Gson TEXT = new GsonBuilder().disableHtmlEscaping().create();
+    private static final Gson GSON = new GsonBuilder().disableHtmlEscaping().create();
 
-    /** What is another one on each server; that it is there is all that is looked at. */
-    private static final Set<String> OWN = Set.of(
+    /** Fields whose values differ between servers; only their presence is compared. */
+    private static final Set<String> MASKED_FIELDS = Set.of(
             "dbSize", "dbSizeInUse", "raftIndex", "raftTerm", "raftAppliedIndex", "hash", "peerURLs", "clientURLs");
 
-    private static final JsonElement SOMETHING = new JsonPrimitive("…");
+    private static final JsonElement MASK = new JsonPrimitive("…");
 
-    /** Members and clusters have such numbers; revisions are shorter. */
+    /** Matches member and cluster IDs; revisions have fewer digits. */
     private static final Pattern ID = Pattern.compile("[0-9]{15,}");
 
     private final String endpoint;
@@ -41,49 +41,50 @@ final class GatewayClient {
         this.endpoint = endpoint;
     }
 
-    List<String> answer(String line) {
+    List<String> send(String line) {
         String[] parts = line.split(" ", 3);
         HttpResponse<String> response = ServerHttp.send(endpoint, parts[0], parts[1], parts.length < 3 ? "" : parts[2]);
-        List<String> answer = new ArrayList<>();
-        answer.add("= " + response.statusCode() + " "
+        List<String> send = new ArrayList<>();
+        send.add("= " + response.statusCode() + " "
                 + response.headers().firstValue("content-type").orElse("-"));
-        response.body().lines().forEach(json -> answer.add("= " + normal(json)));
-        return answer;
+        response.body().lines().forEach(json -> send.add("= " + normalize(json)));
+        return send;
     }
 
-    private static String normal(String json) {
-        return json.startsWith("{") ? TEXT.toJson(masked(JsonParser.parseString(json))) : json;
+    private static String normalize(String json) {
+        return json.startsWith("{") ? GSON.toJson(mask(JsonParser.parseString(json))) : json;
     }
 
-    /** Parsers have words of their own for what is no JSON, or not the right one. */
-    private static boolean isOfParser(JsonObject object) {
+    /** Returns whether this is a JSON parse error, whose text depends on the parser. */
+    private static boolean isParseError(JsonObject object) {
         return object.has("message")
                 && object.get("code").getAsInt() == Status.Code.INVALID_ARGUMENT.value()
                 && !object.get("message").getAsString().startsWith("etcdserver: ");
     }
 
-    private static JsonElement masked(JsonElement element) {
+    private static JsonElement mask(JsonElement element) {
         if (element instanceof JsonArray array) {
-            JsonArray all = new JsonArray();
-            array.forEach(item -> all.add(masked(item)));
-            return all;
+            JsonArray copy = new JsonArray();
+            array.forEach(item -> copy.add(mask(item)));
+            return copy;
         }
         if (element instanceof JsonObject object) {
             return isHeader(object)
                     ? new JsonPrimitive("@"
                             + (object.has("revision") ? object.get("revision").getAsString() : ""))
-                    : maskedFields(object);
+                    : maskFields(object);
         }
-        return ID.matcher(element.getAsString()).matches() ? SOMETHING : element;
+        return ID.matcher(element.getAsString()).matches() ? MASK : element;
     }
 
-    private static JsonObject maskedFields(JsonObject object) {
-        JsonObject all = new JsonObject();
+    private static JsonObject maskFields(JsonObject object) {
+        JsonObject copy = new JsonObject();
         object.entrySet().forEach(field -> {
-            boolean own = OWN.contains(field.getKey()) || (field.getKey().equals("message") && isOfParser(object));
-            all.add(field.getKey(), own ? SOMETHING : masked(field.getValue()));
+            boolean isMasked = MASKED_FIELDS.contains(field.getKey())
+                    || (field.getKey().equals("message") && isParseError(object));
+            copy.add(field.getKey(), isMasked ? MASK : mask(field.getValue()));
         });
-        return all;
+        return copy;
     }
 
     private static boolean isHeader(JsonObject object) {

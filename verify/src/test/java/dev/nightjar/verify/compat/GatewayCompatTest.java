@@ -13,29 +13,31 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 
 /**
- * The JSON gateway of Nightjar and of a real etcd: the scripts of {@link KvCompatTest} once more, with messages turned
- * into JSON and back, and scripts of bare requests, in which each character counts.
+ * Compares the JSON gateway with etcd's. Replays the scripts of {@link KvCompatTest} with messages converted to and
+ * from JSON, and scripts of raw HTTP requests whose responses are compared as text.
  */
 class GatewayCompatTest {
-    private static final ScriptPlay BY_JSON = new ScriptPlay(
-            "compat", (server, api) -> new ScriptClient(api.with(new JsonCalls(server.endpoint())))::answer);
+    private static final ScriptRunner JSON_SCRIPTS = new ScriptRunner(
+            "compat", (server, api) -> new ScriptClient(api.with(new JsonCalls(server.endpoint())))::send);
 
-    private static final ScriptPlay BARE =
-            new ScriptPlay("gateway", (server, api) -> new GatewayClient(server.endpoint())::answer);
+    private static final ScriptRunner HTTP_SCRIPTS =
+            new ScriptRunner("gateway", (server, api) -> new GatewayClient(server.endpoint())::send);
 
     @TestFactory
-    Stream<DynamicTest> the_gateway_answers_as_grpc_does() {
-        return ServerKind.selected(Members.ANY).flatMap(BY_JSON::on);
+    Stream<DynamicTest> gateway_responses_match_grpc() {
+        return ServerKind.selected(Members.ANY).flatMap(JSON_SCRIPTS::on);
     }
 
     @TestFactory
-    Stream<DynamicTest> nightjar_gives_the_recorded_json() {
-        return ServerKind.selected().contains(ServerKind.NIGHTJAR) ? BARE.on(ServerKind.NIGHTJAR) : Stream.of();
+    Stream<DynamicTest> nightjar_returns_the_recorded_json() {
+        return ServerKind.selected().contains(ServerKind.NIGHTJAR) ? HTTP_SCRIPTS.on(ServerKind.NIGHTJAR) : Stream.of();
     }
 
     @TestFactory
     @Tag("go")
-    Stream<DynamicTest> etcd_gives_the_recorded_json() {
-        return Boolean.getBoolean(KvCompatTest.RECORD_PROPERTY) ? BARE.record() : BARE.on(ServerKind.ETCD);
+    Stream<DynamicTest> etcd_returns_the_recorded_json() {
+        return Boolean.getBoolean(KvCompatTest.RECORD_PROPERTY)
+                ? HTTP_SCRIPTS.record()
+                : HTTP_SCRIPTS.on(ServerKind.ETCD);
     }
 }

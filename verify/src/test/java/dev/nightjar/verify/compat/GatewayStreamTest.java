@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Streams of the JSON gateway, and calls that take time. */
+/** Streaming calls, WebSockets and timeouts of the JSON gateway. */
 @OnEveryServer
 class GatewayStreamTest {
     private static final String WATCH_A = "{\"create_request\":{\"key\":\"YQ==\"}}";
@@ -40,30 +40,30 @@ class GatewayStreamTest {
         fresh = new FreshServer(kind);
     }
 
-    private static String normal(@Nullable String line) {
+    private static String maskHeader(@Nullable String line) {
         return String.valueOf(line).replaceAll("\"header\":[{][^}]*[}]", "@");
     }
 
     @Test
-    void a_watch_brings_a_line_for_each_change() throws Exception {
+    void watch_streams_one_line_per_response() throws Exception {
         HttpRequest watch = HttpRequest.newBuilder(
                         URI.create("http://" + fresh.server().endpoint() + "/v3/watch"))
                 .POST(HttpRequest.BodyPublishers.ofString(WATCH_A + WATCH_A))
                 .build();
         var body = client.send(watch, HttpResponse.BodyHandlers.ofInputStream()).body();
         try (var lines = new BufferedReader(new InputStreamReader(body, StandardCharsets.UTF_8))) {
-            assertThat(normal(lines.readLine())).isEqualTo("{\"result\":{@,\"created\":true}}");
-            assertThat(normal(lines.readLine())).isEqualTo("{\"result\":{@,\"watch_id\":\"1\",\"created\":true}}");
+            assertThat(maskHeader(lines.readLine())).isEqualTo("{\"result\":{@,\"created\":true}}");
+            assertThat(maskHeader(lines.readLine())).isEqualTo("{\"result\":{@,\"watch_id\":\"1\",\"created\":true}}");
             fresh.api().put("a", "1");
             String event = "\"events\":[{\"kv\":{\"key\":\"YQ==\",\"create_revision\":\"2\",\"mod_revision\":\"2\","
                     + "\"version\":\"1\",\"value\":\"MQ==\"}}]}}";
-            assertThat(new String[] {normal(lines.readLine()), normal(lines.readLine())})
+            assertThat(new String[] {maskHeader(lines.readLine()), maskHeader(lines.readLine())})
                     .containsExactlyInAnyOrder("{\"result\":{@," + event, "{\"result\":{@,\"watch_id\":\"1\"," + event);
         }
     }
 
     @Test
-    void a_call_has_as_long_as_it_says() {
+    void grpc_timeout_header_sets_the_deadline() {
         long first = fresh.api().grant(1000);
         long second = fresh.api().grant(1000);
         String endpoint = fresh.server().endpoint();
@@ -71,25 +71,25 @@ class GatewayStreamTest {
         assertThat(ServerHttp.send(endpoint, "POST", "/v3/lock/lock", lock.formatted(first))
                         .statusCode())
                 .isEqualTo(200);
-        HttpResponse<String> late =
+        HttpResponse<String> timedOut =
                 ServerHttp.send(endpoint, "POST", "/v3/lock/lock", lock.formatted(second), "Grpc-Timeout", "200m");
-        assertThat(late.statusCode()).isEqualTo(504);
-        assertThat(late.body()).contains("context deadline exceeded");
+        assertThat(timedOut.statusCode()).isEqualTo(504);
+        assertThat(timedOut.body()).contains("context deadline exceeded");
         assertThat(ServerHttp.send(endpoint, "POST", "/v3/lock/lock", "{}", "Grpc-Timeout", "soon")
                         .statusCode())
                 .isEqualTo(400);
     }
 
-    /** Puts messages together. */
-    private static final class Ear implements WebSocket.Listener {
-        final LinkedBlockingQueue<String> heard = new LinkedBlockingQueue<>();
+    /** Reassembles text messages from their fragments. */
+    private static final class MessageCollector implements WebSocket.Listener {
+        final LinkedBlockingQueue<String> messages = new LinkedBlockingQueue<>();
         private final StringBuilder message = new StringBuilder();
 
         @Override
         public @Nullable CompletionStage<?> onText(WebSocket socket, CharSequence text, boolean last) {
             message.append(text);
             if (last) {
-                heard.add(message.toString());
+                messages.add(message.toString());
                 message.setLength(0);
             }
             socket.request(1);
@@ -98,19 +98,20 @@ class GatewayStreamTest {
     }
 
     @Test
-    void a_page_in_a_browser_watches_through_a_socket() throws Exception {
-        Ear ear = new Ear();
+    void watch_works_over_a_websocket() throws Exception {
+        MessageCollector collector = new MessageCollector();
         WebSocket socket = client.newWebSocketBuilder()
                 .subprotocols("Bearer", "token")
-                .buildAsync(URI.create("ws://" + fresh.server().endpoint() + "/v3/watch"), ear)
+                .buildAsync(URI.create("ws://" + fresh.server().endpoint() + "/v3/watch"), collector)
                 .get(60, TimeUnit.SECONDS);
         assertThat(socket.getSubprotocol()).isEqualTo("Bearer");
         socket.sendText(WATCH_A, true).get(60, TimeUnit.SECONDS);
-        assertThat(normal(ear.heard.poll(60, TimeUnit.SECONDS))).isEqualTo("{\"result\":{@,\"created\":true}}");
+        assertThat(maskHeader(collector.messages.poll(60, TimeUnit.SECONDS)))
+                .isEqualTo("{\"result\":{@,\"created\":true}}");
         socket.sendText(WATCH_A, true).get(60, TimeUnit.SECONDS);
-        assertThat(ear.heard.poll(60, TimeUnit.SECONDS)).contains("\"watch_id\":\"1\"");
+        assertThat(collector.messages.poll(60, TimeUnit.SECONDS)).contains("\"watch_id\":\"1\"");
         fresh.api().put("a", "1");
-        assertThat(ear.heard.poll(60, TimeUnit.SECONDS)).contains("\"value\":\"MQ==\"");
+        assertThat(collector.messages.poll(60, TimeUnit.SECONDS)).contains("\"value\":\"MQ==\"");
         socket.abort();
     }
 }

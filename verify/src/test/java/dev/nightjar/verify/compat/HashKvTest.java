@@ -31,10 +31,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The same random history on Nightjar and on a real etcd: both give the same hashes of it at all times. */
+/** Applies the same random history to Nightjar and etcd and compares HashKV across compactions and restarts. */
 @Tag("go")
 class HashKvTest {
-    private static final int LIVES = 3;
+    private static final int RUNS = 3;
     private static final int STEPS = 250;
     private static final int KEYS = 40;
 
@@ -76,12 +76,12 @@ class HashKvTest {
 
     @Test
     void hashes_of_a_random_history_are_equal_on_both_servers() {
-        for (int life = 0; life < LIVES; life++) {
+        for (int run = 0; run < RUNS; run++) {
             for (int step = 0; step < STEPS; step++) {
                 step();
             }
             compareAll();
-            if (life < LIVES - 1) {
+            if (run < RUNS - 1) {
                 stopAll();
                 startAll();
                 compareAll();
@@ -90,22 +90,22 @@ class HashKvTest {
     }
 
     private void step() {
-        int dice = random.nextInt(100);
-        if (dice < 4 && compacted < revision) {
+        int roll = random.nextInt(100);
+        if (roll < 4 && compacted < revision) {
             compact();
-        } else if (dice < 6) {
+        } else if (roll < 6) {
             var _ = onBoth(api -> api.maintenance().defragment(DefragmentRequest.getDefaultInstance()));
-        } else if (dice < 7) {
+        } else if (roll < 7) {
             write(TxnRequest.newBuilder().addSuccess(delete(ApiClient.ZERO, ApiClient.ZERO)));
-        } else if (dice < 15) {
+        } else if (roll < 15) {
             compare(Math.max(compacted, 1) + random.nextLong(revision - Math.max(compacted, 1) + 1));
         } else {
-            write(writes());
+            write(randomTxn());
         }
     }
 
-    /** One to six operations of which no two touch the same key. */
-    private TxnRequest.Builder writes() {
+    /** Returns a transaction of one to six operations on disjoint keys. */
+    private TxnRequest.Builder randomTxn() {
         TxnRequest.Builder txn = TxnRequest.newBuilder();
         int operations = random.nextInt(4) == 0 ? 1 + random.nextInt(6) : 1;
         int number = random.nextInt(KEYS / 8);
@@ -150,10 +150,10 @@ class HashKvTest {
                 .getHeader()
                 .getRevision());
         if (!physical) {
-            // The way to wait for one that runs.
-            String refused = onBoth(api -> answer(
+            // A second, physical compaction is rejected only after the first has finished.
+            String rejection = onBoth(api -> outcome(
                     () -> api.kv().compact(request.setPhysical(true).build()).toString()));
-            assertThat(refused).contains("OUT_OF_RANGE", "required revision has been compacted");
+            assertThat(rejection).contains("OUT_OF_RANGE", "required revision has been compacted");
         }
         compacted = target;
         compareAll();
@@ -161,35 +161,35 @@ class HashKvTest {
 
     private void compareAll() {
         compare(0);
-        for (long at = Math.max(0, compacted - 30) + 1; at <= revision + 1; at++) {
-            compare(at);
+        for (long atRevision = Math.max(0, compacted - 30) + 1; atRevision <= revision + 1; atRevision++) {
+            compare(atRevision);
         }
     }
 
-    private void compare(long at) {
-        var _ = onBoth(api -> answer(() -> {
+    private void compare(long atRevision) {
+        var _ = onBoth(api -> outcome(() -> {
             HashKVResponse response = api.maintenance()
-                    .hashKV(HashKVRequest.newBuilder().setRevision(at).build());
+                    .hashKV(HashKVRequest.newBuilder().setRevision(atRevision).build());
             return response.getHash() + " compacted " + response.getCompactRevision() + " at "
                     + response.getHashRevision() + " of " + response.getHeader().getRevision();
         }));
     }
 
-    private interface Asked {
-        String ask();
+    private interface Call {
+        String run();
     }
 
-    private static String answer(Asked request) {
+    private static String outcome(Call request) {
         try {
-            return request.ask();
+            return request.run();
         } catch (StatusRuntimeException e) {
             return String.valueOf(e.getStatus());
         }
     }
 
     private <T> T onBoth(Function<ApiClient, T> request) {
-        List<T> answers = clients.stream().map(request).toList();
-        assertThat(answers.getFirst()).as(replay).isEqualTo(answers.getLast());
-        return answers.getFirst();
+        List<T> responses = clients.stream().map(request).toList();
+        assertThat(responses.getFirst()).as(replay).isEqualTo(responses.getLast());
+        return responses.getFirst();
     }
 }

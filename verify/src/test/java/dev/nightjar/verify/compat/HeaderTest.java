@@ -30,7 +30,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The header of every answer: which cluster, which member, in which term, at which revision. */
+/** Cluster ID, member ID, Raft term and revision in response headers. */
 @OnEveryServer(Members.ONE_AND_THREE)
 class HeaderTest {
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
@@ -43,7 +43,7 @@ class HeaderTest {
     }
 
     @Test
-    void headers_name_the_cluster_the_member_and_the_term() {
+    void headers_carry_the_cluster_id_member_id_and_term() {
         StatusResponse status = status(fresh.api());
         MemberListResponse members = fresh.api().cluster().memberList(MemberListRequest.getDefaultInstance());
         assertThat(status.getHeader().getClusterId())
@@ -65,7 +65,7 @@ class HeaderTest {
         }
     }
 
-    /** One header of each kind of request, in the order in which they are made on a store at revision 1. */
+    /** Sends one request of each type to a store at revision 1 and returns the response headers in order. */
     private static List<ResponseHeader> headers(ApiClient api) {
         RangeRequest range = RangeRequest.newBuilder().setKey(KEY).build();
         PutRequest put = PutRequest.newBuilder().setKey(KEY).build();
@@ -95,7 +95,7 @@ class HeaderTest {
     }
 
     @Test
-    void after_a_restart_the_term_is_a_later_one_unless_another_leads_and_the_rest_as_before() {
+    void restart_changes_at_most_the_term_and_raises_it_on_a_single_member() {
         ResponseHeader before = fresh.api()
                 .kv()
                 .put(PutRequest.newBuilder().setKey(KEY).build())

@@ -12,29 +12,30 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 
 /**
- * Every script on Nightjar and on a real etcd: both must give the recorded answers, and so the same ones. With the
- * system property {@value #RECORD_PROPERTY} the answers are recorded anew instead, from etcd.
+ * Replays every script on Nightjar and on etcd; both must return the recorded responses. If the system property
+ * {@value #RECORD_PROPERTY} is true, the responses are re-recorded from etcd instead.
  */
 class KvCompatTest {
     static final String RECORD_PROPERTY = "nightjar.verify.record";
 
-    private static final ScriptPlay BY_GRPC = new ScriptPlay("compat", (server, api) -> new ScriptClient(api)::answer);
+    private static final ScriptRunner GRPC_SCRIPTS =
+            new ScriptRunner("compat", (server, api) -> new ScriptClient(api)::send);
 
     @TestFactory
-    Stream<DynamicTest> nightjar_gives_the_recorded_answers() {
+    Stream<DynamicTest> nightjar_returns_the_recorded_responses() {
         return ServerKind.selected(Members.ONE_AND_THREE)
                 .filter(ServerKind::isNightjar)
-                .flatMap(BY_GRPC::on);
+                .flatMap(GRPC_SCRIPTS::on);
     }
 
     @TestFactory
     @Tag("go")
-    Stream<DynamicTest> etcd_gives_the_recorded_answers() {
+    Stream<DynamicTest> etcd_returns_the_recorded_responses() {
         return Boolean.getBoolean(RECORD_PROPERTY)
-                ? BY_GRPC.record()
+                ? GRPC_SCRIPTS.record()
                 : Stream.concat(Stream.of(ServerKind.ETCD), ServerKind.selected(Members.ONE_AND_THREE))
                         .filter(ServerKind::isEtcd)
                         .distinct()
-                        .flatMap(BY_GRPC::on);
+                        .flatMap(GRPC_SCRIPTS::on);
     }
 }

@@ -22,7 +22,7 @@ import dev.nightjar.verify.driver.WatchCall;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The limits of requests, set otherwise than they are by default. */
+/** Request limits with non-default flag values. */
 @OnEveryServer
 class KvFlagsTest {
     private static final int MAX_REQUEST_BYTES = 10 << 20;
@@ -41,7 +41,7 @@ class KvFlagsTest {
     }
 
     @Test
-    void the_limit_of_a_request_counts_more_than_the_value() {
+    void max_request_bytes_covers_the_whole_request() {
         assertThatThrownBy(() -> put(MAX_REQUEST_BYTES))
                 .hasMessage("INVALID_ARGUMENT: etcdserver: request is too large");
         assertThat(put(MAX_REQUEST_BYTES - 1024)).isEqualTo(2);
@@ -55,15 +55,15 @@ class KvFlagsTest {
     }
 
     @Test
-    void so_many_operations_and_no_more() {
+    void max_txn_ops_is_enforced() {
         assertThat(fresh.api().kv().txn(puts(MAX_TXN_OPS)).getSucceeded()).isTrue();
         assertThatThrownBy(() -> fresh.api().kv().txn(puts(MAX_TXN_OPS + 1)))
                 .hasMessage("INVALID_ARGUMENT: etcdserver: too many operations in txn request");
     }
 
-    /** Each level takes its own number of operations from what is left for those below. */
+    /** Each level subtracts its operation count from the limit for the levels nested in it. */
     @Test
-    void nested_transactions_have_what_those_around_them_leave() {
+    void nested_transactions_get_the_remainder_of_max_txn_ops() {
         assertThat(fresh.api().kv().txn(nested(3, puts(1))).getSucceeded()).isTrue();
         assertThatThrownBy(() -> fresh.api().kv().txn(nested(4, puts(1))))
                 .hasMessage("INVALID_ARGUMENT: etcdserver: too many operations in txn request");
@@ -78,9 +78,9 @@ class KvFlagsTest {
                 .hasMessage("INVALID_ARGUMENT: etcdserver: too many operations in txn request");
     }
 
-    /** The client is told the number, and keeps further calls back; another connection has its own number. */
+    /** The server advertises the limit, and the client queues further calls. */
     @Test
-    void one_connection_has_so_many_calls_at_a_time() {
+    void max_concurrent_streams_applies_per_connection() {
         RangeRequest range = RangeRequest.newBuilder().setKey(key("k")).build();
         try (WatchCall first = WatchCall.open(fresh.api());
                 WatchCall second = WatchCall.open(fresh.api());
@@ -95,7 +95,7 @@ class KvFlagsTest {
         }
     }
 
-    /** A transaction of {@code width} nested ones, of which the last is {@code inner} and the others are empty. */
+    /** Returns a transaction with {@code width} nested transactions: {@code inner} last, the others empty. */
     private static TxnRequest nested(int width, TxnRequest inner) {
         TxnRequest.Builder txn = TxnRequest.newBuilder();
         for (int i = 1; i < width; i++) {

@@ -35,7 +35,7 @@ import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The sizes at which requests are refused. */
+/** The default limits on request size and transaction operations. */
 @OnEveryServer
 class KvLimitsTest {
     private static final int MAX_REQUEST_BYTES = 1_572_864;
@@ -50,43 +50,44 @@ class KvLimitsTest {
     }
 
     @Test
-    void a_request_below_the_limit_is_taken_and_one_above_it_is_refused() {
-        assertThat(answer(() -> put("k", MAX_REQUEST_BYTES - 1024))).isEqualTo("@2");
-        assertThat(answer(() -> put("k", MAX_REQUEST_BYTES)))
+    void request_above_max_request_bytes_is_rejected() {
+        assertThat(outcome(() -> put("k", MAX_REQUEST_BYTES - 1024))).isEqualTo("@2");
+        assertThat(outcome(() -> put("k", MAX_REQUEST_BYTES)))
                 .isEqualTo("INVALID_ARGUMENT etcdserver: request is too large");
-        assertThat(answer(() -> put("k", MAX_REQUEST_BYTES + (400 << 10))))
+        assertThat(outcome(() -> put("k", MAX_REQUEST_BYTES + (400 << 10))))
                 .isEqualTo("INVALID_ARGUMENT etcdserver: request is too large");
     }
 
     /**
-     * What the log's entry has besides the request depends on the member's id, of which it holds a part as a varint.
+     * The limit applies to etcd's Raft entry, whose varint request ID contains part of the member ID and so varies in
+     * size.
      */
     @Test
-    void the_limit_is_the_same_to_the_byte() {
+    void request_limit_matches_etcd_to_the_byte() {
         long member =
                 fresh.api().kv().put(putOp("k", 1).getRequestPut()).getHeader().getMemberId();
-        int id = CodedOutputStream.computeUInt64SizeNoTag(member << 48 | 1L << 47);
-        int envelope = 4 + id + 4;
-        int most = MAX_REQUEST_BYTES - envelope;
-        assertThat(answer(() -> put("k", valueSize(most)))).isEqualTo("@3");
-        assertThat(answer(() -> put("k", valueSize(most) + 1)))
+        int requestIdBytes = CodedOutputStream.computeUInt64SizeNoTag(member << 48 | 1L << 47);
+        int envelopeBytes = 4 + requestIdBytes + 4;
+        int maxBytes = MAX_REQUEST_BYTES - envelopeBytes;
+        assertThat(outcome(() -> put("k", valueSize(maxBytes)))).isEqualTo("@3");
+        assertThat(outcome(() -> put("k", valueSize(maxBytes) + 1)))
                 .isEqualTo("INVALID_ARGUMENT etcdserver: request is too large");
-        RequestOp.Builder op = putOp("k", valueSize(most) - 8).toBuilder();
+        RequestOp.Builder op = putOp("k", valueSize(maxBytes) - 8).toBuilder();
         assertThat(TxnRequest.newBuilder().addSuccess(op).build().getSerializedSize())
-                .isEqualTo(most);
-        assertThat(answer(() -> txn(TxnRequest.newBuilder().addSuccess(op)))).isEqualTo("@4");
-        RequestOp large = putOp("k", valueSize(most) - 7);
-        assertThat(answer(() -> txn(TxnRequest.newBuilder().addSuccess(large))))
+                .isEqualTo(maxBytes);
+        assertThat(outcome(() -> txn(TxnRequest.newBuilder().addSuccess(op)))).isEqualTo("@4");
+        RequestOp large = putOp("k", valueSize(maxBytes) - 7);
+        assertThat(outcome(() -> txn(TxnRequest.newBuilder().addSuccess(large))))
                 .isEqualTo("INVALID_ARGUMENT etcdserver: request is too large");
     }
 
-    /** The value with which a put of key {@code k} comes to so many bytes. */
+    /** Returns the value size at which a put of key {@code k} serializes to {@code putBytes}. */
     private static int valueSize(int putBytes) {
         return putBytes - 3 - 4;
     }
 
     @Test
-    void request_headers_may_be_larger_than_any_token() {
+    void large_request_headers_are_accepted() {
         Metadata large = new Metadata();
         large.put(Metadata.Key.of("x-long", Metadata.ASCII_STRING_MARSHALLER), "x".repeat(60 << 10));
         KVGrpc.KVBlockingStub kv = fresh.api().kv().withInterceptors(MetadataUtils.newAttachHeadersInterceptor(large));
@@ -95,7 +96,7 @@ class KvLimitsTest {
     }
 
     @Test
-    void the_limit_holds_for_users_and_locks_too() {
+    void request_limit_applies_to_auth_and_lock_requests() {
         String name = "x".repeat(MAX_REQUEST_BYTES);
         assertThatThrownBy(() -> fresh.api()
                         .auth()
@@ -109,21 +110,21 @@ class KvLimitsTest {
     }
 
     @Test
-    void a_message_above_the_transport_limit_is_refused_and_the_connection_stays_good() {
-        assertThat(answer(() -> put("k", MAX_REQUEST_BYTES + (600 << 10))))
+    void message_above_the_transport_limit_is_rejected_and_the_connection_stays_usable() {
+        assertThat(outcome(() -> put("k", MAX_REQUEST_BYTES + (600 << 10))))
                 .startsWith(Status.Code.RESOURCE_EXHAUSTED + " ");
-        assertThat(answer(() -> put("k", 10))).isEqualTo("@2");
+        assertThat(outcome(() -> put("k", 10))).isEqualTo("@2");
     }
 
     @Test
-    void a_transaction_has_so_many_operations_and_no_more() {
-        assertThat(answer(() -> txn(TxnRequest.newBuilder().addAllSuccess(puts(0, MAX_TXN_OPS)))))
+    void max_txn_ops_applies_to_compares_and_each_branch() {
+        assertThat(outcome(() -> txn(TxnRequest.newBuilder().addAllSuccess(puts(0, MAX_TXN_OPS)))))
                 .isEqualTo("@2");
         for (TxnRequest.Builder large : List.of(
                 TxnRequest.newBuilder().addAllSuccess(puts(0, MAX_TXN_OPS + 1)),
                 TxnRequest.newBuilder().addAllFailure(puts(0, MAX_TXN_OPS + 1)),
                 TxnRequest.newBuilder().addAllCompare(compares(MAX_TXN_OPS + 1)))) {
-            assertThat(answer(() -> txn(large)))
+            assertThat(outcome(() -> txn(large)))
                     .isEqualTo("INVALID_ARGUMENT etcdserver: too many operations in txn request");
         }
     }
@@ -132,16 +133,16 @@ class KvLimitsTest {
     void nested_transactions_share_the_limit() {
         RequestOp fits = nested(MAX_TXN_OPS - 100);
         RequestOp large = nested(MAX_TXN_OPS - 100 + 1);
-        assertThat(answer(() ->
+        assertThat(outcome(() ->
                         txn(TxnRequest.newBuilder().addAllSuccess(puts(0, 99)).addSuccess(fits))))
                 .isEqualTo("@2");
-        assertThat(answer(() ->
+        assertThat(outcome(() ->
                         txn(TxnRequest.newBuilder().addAllSuccess(puts(0, 99)).addSuccess(large))))
                 .isEqualTo("INVALID_ARGUMENT etcdserver: too many operations in txn request");
     }
 
     @Test
-    void a_key_has_no_limit_of_its_own() {
+    void key_size_has_no_separate_limit() {
         ByteString key = ByteString.copyFrom(new byte[MAX_REQUEST_BYTES / 2 - 1024]);
         ByteString next = key.concat(ApiClient.ZERO);
         assertThat(fresh.api().put(key, ByteString.copyFromUtf8("1"))).isEqualTo(2);
@@ -163,18 +164,20 @@ class KvLimitsTest {
                 .containsExactly(next);
     }
 
-    /** Up to there a message is read, and refused for what it asks; beyond, for its size alone. */
+    /**
+     * Up to the transport limit a message is parsed and fails the request limit; above it, gRPC rejects the message.
+     */
     @Test
-    void the_transport_takes_messages_of_so_many_bytes() {
-        assertThat(answer(() -> put("k", valueSize(MAX_MESSAGE_BYTES))))
+    void transport_limit_matches_etcd_to_the_byte() {
+        assertThat(outcome(() -> put("k", valueSize(MAX_MESSAGE_BYTES))))
                 .isEqualTo("INVALID_ARGUMENT etcdserver: request is too large");
-        assertThat(answer(() -> put("k", valueSize(MAX_MESSAGE_BYTES) + 1)))
+        assertThat(outcome(() -> put("k", valueSize(MAX_MESSAGE_BYTES) + 1)))
                 .isEqualTo("RESOURCE_EXHAUSTED grpc: received message larger than max (%d vs. %d)"
                         .formatted(MAX_MESSAGE_BYTES + 1, MAX_MESSAGE_BYTES));
-        assertThat(answer(() -> put("k", 10))).isEqualTo("@2");
+        assertThat(outcome(() -> put("k", 10))).isEqualTo("@2");
     }
 
-    private static String answer(Supplier<Long> request) {
+    private static String outcome(Supplier<Long> request) {
         try {
             return "@" + request.get();
         } catch (StatusRuntimeException e) {

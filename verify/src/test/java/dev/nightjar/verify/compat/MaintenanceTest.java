@@ -27,7 +27,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
-/** A member's state, its disk space and its alarms, as an operator deals with them. */
+/** The Status and Hash RPCs, and auto-compaction. */
 @OnEveryServer
 class MaintenanceTest {
     private final ServerKind kind;
@@ -36,21 +36,21 @@ class MaintenanceTest {
         this.kind = kind;
     }
 
-    private void with(List<String> flags, Consumer<ServerUnderTest> work) throws Exception {
+    private void withServer(List<String> flags, Consumer<ServerUnderTest> test) throws Exception {
         Path directory = FreshServer.newDirectory();
         try (ServerUnderTest server = kind.on(directory, flags)) {
             server.start();
-            work.accept(server);
+            test.accept(server);
         }
         FreshServer.deleteTree(directory);
     }
 
     @Test
-    void status_tells_everything_of_a_member_that_serves() throws Exception {
-        with(List.of("--quota-backend-bytes=-1"), server -> {
+    void status_reports_all_fields_of_a_healthy_member() throws Exception {
+        withServer(List.of("--quota-backend-bytes=-1"), server -> {
             try (ApiClient api = new ApiClient(server.endpoint())) {
                 long revision = api.put("a", "1");
-                StatusResponse status = StoreSpace.status(api);
+                StatusResponse status = QuotaSupport.status(api);
                 assertThat(status.getHeader().getRevision()).isEqualTo(revision);
                 assertThat(status.getHeader().getClusterId()).isNotZero();
                 assertThat(status.getLeader()).isNotZero();
@@ -74,8 +74,8 @@ class MaintenanceTest {
     }
 
     @Test
-    void a_hash_of_everything_is_stable_until_something_changes() throws Exception {
-        with(List.of(), server -> {
+    void hash_changes_only_with_writes_and_alarms() throws Exception {
+        withServer(List.of(), server -> {
             try (ApiClient api = new ApiClient(server.endpoint())) {
                 long revision = api.put("a", "1");
                 HashResponse first = hash(api);
@@ -100,8 +100,8 @@ class MaintenanceTest {
     }
 
     @Test
-    void history_is_compacted_by_itself() throws Exception {
-        with(List.of("--auto-compaction-mode=periodic", "--auto-compaction-retention=1s"), server -> {
+    void periodic_auto_compaction_removes_history() throws Exception {
+        withServer(List.of("--auto-compaction-mode=periodic", "--auto-compaction-retention=1s"), server -> {
             try (ApiClient api = new ApiClient(server.endpoint())) {
                 var _ = api.put("a", "1");
                 var _ = api.put("a", "2");
@@ -114,7 +114,7 @@ class MaintenanceTest {
                                 .getKvs(0)
                                 .getValue())
                         .isEqualTo(ByteString.copyFromUtf8("3"));
-                if (!kind.isCluster()) { // whoever leads tells of it
+                if (!kind.isCluster()) { // only the leader logs this
                     String line = server.output().await("completed auto periodic compaction", Duration.ofSeconds(60));
                     assertThat(line).contains("\"compact-period\":\"1s\"", "\"took\":\"");
                     var _ = server.output().await("finished scheduled compaction", Duration.ofSeconds(60));

@@ -28,7 +28,7 @@ import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Members that are added, changed and removed on a cluster of one; those that are added do not run. */
+/** Member add, update, promote and remove on a single-member cluster. The added members are never started. */
 @OnEveryServer(Members.ONE)
 class MemberChangeTest {
     private static final Comparator<Member> BY_ID = (a, b) -> Long.compareUnsigned(a.getID(), b.getID());
@@ -75,15 +75,16 @@ class MemberChangeTest {
                 .getMembersList();
     }
 
-    private static void assertRefused(ThrowingCallable call, String message) {
+    private static void assertRejected(ThrowingCallable call, String message) {
         assertThatThrownBy(call).hasMessage(message);
     }
 
     @Test
-    void a_learner_comes_changes_and_goes() {
+    void learner_is_added_updated_and_removed() {
         ApiClient json = fresh.api().with(new JsonCalls(fresh.server().endpoint()));
         for (ApiClient api : List.of(fresh.api(), json)) {
-            String host = "http://127.0.0." + (api == json ? "1" : "2"); // etcd makes the id of host and second
+            String host = "http://127.0.0."
+                    + (api == json ? "1" : "2"); // etcd derives the ID from the peer URLs and the current second
             Member self = members(api).getFirst();
             MemberAddResponse added = add(api, true, host + ":2", host + ":1");
             Member learner = added.getMember();
@@ -100,10 +101,10 @@ class MemberChangeTest {
                     .isEqualTo(Stream.of(self, learner).sorted(BY_ID).toList())
                     .isEqualTo(members(api));
 
-            assertRefused(
+            assertRejected(
                     () -> add(api, true, "http://127.0.0.1:3"),
                     "FAILED_PRECONDITION: etcdserver: too many learner members in cluster");
-            assertRefused(
+            assertRejected(
                     () -> promote(api, learner.getID()),
                     "FAILED_PRECONDITION: etcdserver: can only promote a learner member which is in sync with leader");
             assertThat(update(api, learner.getID(), "http://127.0.0.1:4"))
@@ -114,13 +115,13 @@ class MemberChangeTest {
                                     .addPeerURLs("http://127.0.0.1:4")
                                     .build());
             assertThat(remove(api, learner.getID())).containsExactly(self).isEqualTo(members(api));
-            assertRefused(() -> remove(api, learner.getID()), NOT_FOUND);
+            assertRejected(() -> remove(api, learner.getID()), NOT_FOUND);
         }
     }
 
     @Test
-    void who_was_removed_may_be_replaced_at_once_by_another_at_the_same_place() {
-        assumeTrue(fresh.kind().isNightjar(), "etcd wants another second");
+    void removed_member_can_be_replaced_immediately_at_the_same_url() {
+        assumeTrue(fresh.kind().isNightjar(), "etcd would reuse the member ID within the same second");
         for (int i = 0; i < 5; i++) {
             long id = add(fresh.api(), true, "http://127.0.0.1:1").getMember().getID();
             assertThat(remove(fresh.api(), id)).hasSize(1);
@@ -128,35 +129,35 @@ class MemberChangeTest {
     }
 
     @Test
-    void what_cannot_be_is_refused_in_words_that_clients_know() {
+    void invalid_changes_are_rejected_with_etcd_errors() {
         ApiClient api = fresh.api();
         Member self = members(api).getFirst();
         String url = self.getPeerURLs(0);
-        assertRefused(() -> remove(api, 7), NOT_FOUND);
-        assertRefused(() -> update(api, 7, url), NOT_FOUND);
-        assertRefused(() -> promote(api, 7), NOT_FOUND);
-        assertRefused(
+        assertRejected(() -> remove(api, 7), NOT_FOUND);
+        assertRejected(() -> update(api, 7, url), NOT_FOUND);
+        assertRejected(() -> promote(api, 7), NOT_FOUND);
+        assertRejected(
                 () -> promote(api, self.getID()), "FAILED_PRECONDITION: etcdserver: can only promote a learner member");
-        assertRefused(() -> add(api, false, url), "FAILED_PRECONDITION: etcdserver: Peer URLs already exists");
+        assertRejected(() -> add(api, false, url), "FAILED_PRECONDITION: etcdserver: Peer URLs already exists");
         for (String[] urls : new String[][] {{}, {"x"}, {"http://h"}, {"http://h:1/path"}, {"ftp://h:1"}}) {
-            assertRefused(() -> add(api, false, urls), "INVALID_ARGUMENT: etcdserver: given member URLs are invalid");
+            assertRejected(() -> add(api, false, urls), "INVALID_ARGUMENT: etcdserver: given member URLs are invalid");
         }
-        assertRefused(
+        assertRejected(
                 () -> remove(api, self.getID()),
                 "UNKNOWN: etcdserver: re-configuration failed due to not enough started members");
         assertThat(update(api, self.getID(), url)).containsExactly(self);
     }
 
     @Test
-    void one_voter_at_a_time_is_added_and_whoever_does_not_run_stops_nobody() {
+    void unstarted_voter_blocks_further_adds_but_not_writes() {
         ApiClient api = fresh.api();
         Member self = members(api).getFirst();
         Member voter = add(api, false, "http://127.0.0.1:1").getMember();
-        assertRefused(
+        assertRejected(
                 () -> add(api, false, "http://127.0.0.1:2"),
                 "UNKNOWN: etcdserver: re-configuration failed due to not enough started members");
-        assertRefused(() -> add(api, true, "http://127.0.0.1:2"), "UNAVAILABLE: etcdserver: unhealthy cluster");
-        if (fresh.kind().isNightjar()) { // etcd has no majority from here on
+        assertRejected(() -> add(api, true, "http://127.0.0.1:2"), "UNAVAILABLE: etcdserver: unhealthy cluster");
+        if (fresh.kind().isNightjar()) { // etcd has lost its quorum at this point
             assertThat(api.put("k", "v")).isEqualTo(2);
             fresh.server().kill();
             fresh.server().start();

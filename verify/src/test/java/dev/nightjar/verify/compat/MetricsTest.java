@@ -33,22 +33,22 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /**
- * {@code /metrics} of Nightjar and of a real etcd after the same short load, so that dashboards and alert rules made
- * for one show the other. Families of what happens between members are on neither: there is one member.
+ * Compares {@code /metrics} of Nightjar and etcd after the same short workload, so that dashboards and alert rules work
+ * with both. Peer metrics are not covered because the servers have a single member.
  */
 class MetricsTest {
-    /** What is not as in etcd, and why. */
-    private static final Map<String, String> DIFFERENT = Map.of(
+    /** Families that intentionally differ from etcd, with the reason. */
+    private static final Map<String, String> KNOWN_DIFFERENCES = Map.of(
             "go_gc_duration_seconds",
-            "a JVM tells the sum of its pauses and not how they are distributed",
+            "the JVM reports total pause time but no distribution",
             "etcd_network_server_stream_failures_total",
-            "is there before the first failure");
+            "exported before the first failure");
 
-    /** Families of our own begin so. */
-    private static final String OURS = "nightjar_";
+    /** Prefix of the families that only Nightjar has. */
+    private static final String NIGHTJAR_PREFIX = "nightjar_";
 
-    /** Whose values depend on nothing but the load. */
-    private static final List<String> EXACT = List.of(
+    /** Series whose values depend only on the workload. */
+    private static final List<String> DETERMINISTIC_SERIES = List.of(
             "etcd_mvcc_put_total",
             "etcd_mvcc_delete_total",
             "etcd_debugging_mvcc_keys_total",
@@ -69,46 +69,49 @@ class MetricsTest {
             "etcd_cluster_version{cluster_version=\"3.7\"}",
             "etcd_server_apply_duration_seconds_count{op=\"Put\",success=\"true\",version=\"v3\"}",
             "etcd_server_request_duration_seconds_count{success=\"true\",type=\"ReadonlyTxn\"}",
-            call("OK", "Put", "KV", "unary"),
-            call("InvalidArgument", "Put", "KV", "unary"),
-            call("Canceled", "Watch", "Watch", "bidi_stream"));
+            handledSeries("OK", "Put", "KV", "unary"),
+            handledSeries("InvalidArgument", "Put", "KV", "unary"),
+            handledSeries("Canceled", "Watch", "Watch", "bidi_stream"));
 
     private static String nightjar = "";
     private static String etcd = "";
 
-    /** One family as dashboards see it. */
+    /** The schema of a metric family. */
     private record Family(String type, Set<String> labels, Set<String> buckets) {}
 
-    private static String call(String code, String method, String service, String type) {
+    private static String handledSeries(String code, String method, String service, String type) {
         return "grpc_server_handled_total{grpc_code=\"" + code + "\",grpc_method=\"" + method
                 + "\",grpc_service=\"etcdserverpb." + service + "\",grpc_type=\"" + type + "\"}";
     }
 
     @BeforeAll
-    static void work_on_both() throws Exception {
-        nightjar = metricsAfterWork(ServerKind.NIGHTJAR);
-        etcd = metricsAfterWork(ServerKind.ETCD);
+    static void runWorkloadOnBothServers() throws Exception {
+        nightjar = metricsAfterWorkload(ServerKind.NIGHTJAR);
+        etcd = metricsAfterWorkload(ServerKind.ETCD);
     }
 
-    private static String metricsAfterWork(ServerKind kind) throws Exception {
+    private static String metricsAfterWorkload(ServerKind kind) throws Exception {
         Path directory = FreshServer.newDirectory();
         String metrics;
         try (ServerUnderTest server = kind.on(directory, List.of("--metrics=extensive"))) {
             server.start();
             try (ApiClient api = new ApiClient(server.endpoint())) {
-                work(api);
+                runWorkload(api);
             }
             assertThat(ServerHttp.get(server, "/health").statusCode()).isEqualTo(200);
             assertThat(ServerHttp.get(server, "/readyz").statusCode()).isEqualTo(200);
-            String ended = call("Canceled", "Watch", "Watch", "bidi_stream");
-            Await.until("the watch has ended", Duration.ofMinutes(1), () -> ServerHttp.metric(server, ended) == 1);
+            String canceledWatches = handledSeries("Canceled", "Watch", "Watch", "bidi_stream");
+            Await.until(
+                    "the watch has ended",
+                    Duration.ofMinutes(1),
+                    () -> ServerHttp.metric(server, canceledWatches) == 1);
             metrics = ServerHttp.get(server, "/metrics").body();
         }
         FreshServer.deleteTree(directory);
         return metrics;
     }
 
-    private static void work(ApiClient api) {
+    private static void runWorkload(ApiClient api) {
         WatchCall watch = WatchCall.open(api);
         var _ = watch.created(WatchCall.everything());
         var _ = api.put("a", "1");
@@ -152,9 +155,9 @@ class MetricsTest {
         Family family = null;
         for (String line : metrics.lines().toList()) {
             if (line.startsWith("# TYPE ")) {
-                String[] words = line.split(" ", -1);
-                family = new Family(words[3], new TreeSet<>(), new TreeSet<>());
-                families.put(words[2], family);
+                String[] parts = line.split(" ", -1);
+                family = new Family(parts[3], new TreeSet<>(), new TreeSet<>());
+                families.put(parts[2], family);
             } else if (family != null && !line.startsWith("#") && line.indexOf('{') >= 0) {
                 for (String label : line.substring(line.indexOf('{') + 1, line.lastIndexOf('}'))
                         .split("\",", -1)) {
@@ -172,26 +175,28 @@ class MetricsTest {
 
     @Test
     void families_have_etcds_names_types_labels_and_buckets() {
-        Map<String, Family> ours = families(nightjar);
-        Map<String, Family> theirs = families(etcd);
-        ours.keySet().removeIf(name -> name.startsWith(OURS));
-        DIFFERENT.keySet().forEach(name -> {
-            assertThat(ours.remove(name)).as("no longer different: %s", name).isNotEqualTo(theirs.remove(name));
+        Map<String, Family> nightjarFamilies = families(nightjar);
+        Map<String, Family> etcdFamilies = families(etcd);
+        nightjarFamilies.keySet().removeIf(name -> name.startsWith(NIGHTJAR_PREFIX));
+        KNOWN_DIFFERENCES.keySet().forEach(name -> {
+            assertThat(nightjarFamilies.remove(name))
+                    .as("no longer different: %s", name)
+                    .isNotEqualTo(etcdFamilies.remove(name));
         });
-        assertThat(ours.entrySet()).containsExactlyElementsOf(theirs.entrySet());
-        assertThat(ours).hasSizeGreaterThan(130).containsKey("grpc_server_handling_seconds");
+        assertThat(nightjarFamilies.entrySet()).containsExactlyElementsOf(etcdFamilies.entrySet());
+        assertThat(nightjarFamilies).hasSizeGreaterThan(130).containsKey("grpc_server_handling_seconds");
     }
 
     @Test
-    void the_same_work_gives_the_same_figures() {
-        assertThat(values(nightjar)).isEqualTo(values(etcd)).hasSameSizeAs(EXACT);
+    void same_workload_yields_the_same_values() {
+        assertThat(values(nightjar)).isEqualTo(values(etcd)).hasSameSizeAs(DETERMINISTIC_SERIES);
     }
 
     private static Map<String, String> values(String metrics) {
         Map<String, String> values = new TreeMap<>();
         metrics.lines().forEach(line -> {
             String name = line.substring(0, Math.max(0, line.lastIndexOf(' ')));
-            if (EXACT.contains(name)) {
+            if (DETERMINISTIC_SERIES.contains(name)) {
                 values.put(name, line.substring(name.length() + 1));
             }
         });

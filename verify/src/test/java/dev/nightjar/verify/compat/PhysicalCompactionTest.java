@@ -16,12 +16,12 @@ import dev.nightjar.verify.driver.ServerKind;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A physical compaction is answered once the member has forgotten what was superseded. */
+/** A physical compaction responds only after superseded revisions have been removed. */
 @OnEveryServer
 class PhysicalCompactionTest {
     private static final int KEYS = 2000;
     private static final int VERSIONS = 5;
-    private static final int VALUE = 500;
+    private static final int VALUE_BYTES = 500;
 
     @RegisterExtension
     final FreshServer fresh;
@@ -31,8 +31,8 @@ class PhysicalCompactionTest {
     }
 
     @Test
-    void what_was_superseded_is_not_in_use_any_more_when_the_answer_is_there() {
-        ByteString value = ByteString.copyFrom(new byte[VALUE]);
+    void db_size_in_use_excludes_superseded_revisions_when_the_response_arrives() {
+        ByteString value = ByteString.copyFrom(new byte[VALUE_BYTES]);
         long revision = 0;
         for (int version = 0; version < VERSIONS; version++) {
             revision = fresh.api().fill(KEYS, i -> ApiClient.putRequest("k" + i, value));
@@ -47,6 +47,6 @@ class PhysicalCompactionTest {
                 .maintenance()
                 .status(StatusRequest.getDefaultInstance())
                 .getDbSizeInUse();
-        assertThat(inUse).isBetween((long) KEYS * VALUE, 2L * KEYS * VALUE);
+        assertThat(inUse).isBetween((long) KEYS * VALUE_BYTES, 2L * KEYS * VALUE_BYTES);
     }
 }

@@ -4,12 +4,12 @@
  */
 package dev.nightjar.verify.compat;
 
-import static dev.nightjar.verify.compat.StoreSpace.NO_SPACE;
-import static dev.nightjar.verify.compat.StoreSpace.alarms;
-import static dev.nightjar.verify.compat.StoreSpace.awaitAlarm;
-import static dev.nightjar.verify.compat.StoreSpace.disarm;
-import static dev.nightjar.verify.compat.StoreSpace.put;
-import static dev.nightjar.verify.compat.StoreSpace.size;
+import static dev.nightjar.verify.compat.QuotaSupport.NO_SPACE;
+import static dev.nightjar.verify.compat.QuotaSupport.alarms;
+import static dev.nightjar.verify.compat.QuotaSupport.awaitAlarm;
+import static dev.nightjar.verify.compat.QuotaSupport.disarm;
+import static dev.nightjar.verify.compat.QuotaSupport.put;
+import static dev.nightjar.verify.compat.QuotaSupport.size;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -30,65 +30,70 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A store that reaches its quota: what is refused, and what is not. */
+/** Which requests are rejected when the store reaches its quota. */
 @OnEveryServer(Members.ONE_AND_THREE)
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 class QuotaTest {
-    private static final long QUOTA = 8 << 20;
-    private static final int FILLING = 256 << 10;
-    /** What a put costs besides its key and value. */
-    private static final int COST_OF_A_PUT = 256;
+    private static final long QUOTA_BYTES = 8 << 20;
+    private static final int FILL_VALUE_BYTES = 256 << 10;
+    /** Bytes that a put is charged in addition to its key and value. */
+    private static final int PUT_OVERHEAD_BYTES = 256;
 
     @RegisterExtension
     final FreshServer fresh;
 
     QuotaTest(ServerKind kind) {
-        fresh = new FreshServer(kind, "--quota-backend-bytes=" + QUOTA);
+        fresh = new FreshServer(kind, "--quota-backend-bytes=" + QUOTA_BYTES);
     }
 
-    /** Puts keys until there is room for few more; returns how many. */
+    /** Puts keys until the store is close to its quota and returns their number. */
     private int fill(ApiClient api) {
         int keys = 0;
-        while (size(api) + 3 * FILLING < QUOTA) {
-            put(api, "fill" + keys, FILLING);
+        while (size(api) + 3 * FILL_VALUE_BYTES < QUOTA_BYTES) {
+            put(api, "fill" + keys, FILL_VALUE_BYTES);
             keys++;
-            settle(api);
+            commitBackend(api);
         }
         return keys;
     }
 
-    /** etcd counts what it writes only when it writes it to its file; a hash of everything makes it do that at once. */
-    private void settle(ApiClient api) {
+    /** etcd updates the database size only when it commits its backend; the Hash RPC forces a commit. */
+    private void commitBackend(ApiClient api) {
         if (fresh.kind().isEtcd()) {
             var _ = api.maintenance().hash(HashRequest.getDefaultInstance());
         }
     }
 
     @Test
-    void the_quota_is_reached_to_the_byte() {
+    void quota_is_enforced_to_the_byte() {
         ApiClient api = fresh.api();
         fill(api);
-        int most = (int) (QUOTA - size(api)) - COST_OF_A_PUT - 1;
-        assertThatThrownBy(() -> put(api, "k", most)).hasMessage(NO_SPACE);
+        int oversizedBytes = (int) (QUOTA_BYTES - size(api)) - PUT_OVERHEAD_BYTES - 1;
+        assertThatThrownBy(() -> put(api, "k", oversizedBytes)).hasMessage(NO_SPACE);
         awaitAlarm(api);
-        // By now the store is not the question any more.
+        // Once the alarm is raised, puts are rejected regardless of size.
         assertThatThrownBy(() -> put(api, "k", 0)).hasMessage(NO_SPACE);
         disarm(api);
-        settle(api);
-        int fits = (int) (QUOTA - size(api)) - COST_OF_A_PUT - 2;
-        // A transaction costs what its dearer branch does, with all that is nested in it.
-        assertThatThrownBy(() -> api.kv().txn(halves(fits + 1 - COST_OF_A_PUT - 1)))
+        commitBackend(api);
+        int maxValueBytes = (int) (QUOTA_BYTES - size(api)) - PUT_OVERHEAD_BYTES - 2;
+        // A transaction is charged for its larger branch, including nested transactions.
+        assertThatThrownBy(() -> api.kv().txn(splitPutTxn(maxValueBytes + 1 - PUT_OVERHEAD_BYTES - 1)))
                 .hasMessage(NO_SPACE);
         awaitAlarm(api);
         disarm(api);
-        settle(api);
-        int still = (int) (QUOTA - size(api)) - COST_OF_A_PUT - 2;
-        assertThat(api.kv().txn(halves(still - COST_OF_A_PUT - 1)).getSucceeded())
+        commitBackend(api);
+        int remainingBytes = (int) (QUOTA_BYTES - size(api)) - PUT_OVERHEAD_BYTES - 2;
+        assertThat(api.kv()
+                        .txn(splitPutTxn(remainingBytes - PUT_OVERHEAD_BYTES - 1))
+                        .getSucceeded())
                 .isTrue();
     }
 
-    /** Two puts with values of so many bytes together, one of them nested, in the branch that is not taken. */
-    private static TxnRequest halves(int bytes) {
+    /**
+     * Returns a transaction whose untaken branch has two puts, one of them nested, with {@code bytes} of values in
+     * total.
+     */
+    private static TxnRequest splitPutTxn(int bytes) {
         RequestOp first = op("x", bytes / 2);
         RequestOp second = op("y", bytes - bytes / 2);
         return TxnRequest.newBuilder()
@@ -108,50 +113,50 @@ class QuotaTest {
     }
 
     @Test
-    void the_quota_is_looked_at_before_the_request() {
+    void quota_is_checked_before_request_validation() {
         ApiClient api = fresh.api();
         fill(api);
-        int tooMuch = (int) (QUOTA - size(api));
+        int freeBytes = (int) (QUOTA_BYTES - size(api));
         PutRequest noKey = PutRequest.newBuilder()
-                .setValue(ByteString.copyFrom(new byte[tooMuch]))
+                .setValue(ByteString.copyFrom(new byte[freeBytes]))
                 .build();
         assertThatThrownBy(() -> api.kv().put(noKey)).hasMessage(NO_SPACE);
-        TxnRequest twice = TxnRequest.newBuilder()
-                .addSuccess(op("k", tooMuch / 2))
-                .addSuccess(op("k", tooMuch / 2))
+        TxnRequest duplicatePuts = TxnRequest.newBuilder()
+                .addSuccess(op("k", freeBytes / 2))
+                .addSuccess(op("k", freeBytes / 2))
                 .build();
-        assertThatThrownBy(() -> api.kv().txn(twice)).hasMessage(NO_SPACE);
+        assertThatThrownBy(() -> api.kv().txn(duplicatePuts)).hasMessage(NO_SPACE);
     }
 
     @Test
-    void nested_puts_are_refused_in_time() {
+    void nested_puts_count_towards_the_quota() {
         ApiClient api = fresh.api();
-        int taken = 0;
+        int accepted = 0;
         try {
-            while (taken < 3 * QUOTA / (1 << 20)) {
+            while (accepted < 3 * QUOTA_BYTES / (1 << 20)) {
                 TxnRequest.Builder inner = TxnRequest.newBuilder();
                 for (int i = 0; i < 10; i++) {
-                    inner.addSuccess(op("n" + taken + "." + i, 100 << 10));
+                    inner.addSuccess(op("n" + accepted + "." + i, 100 << 10));
                 }
                 var _ = api.kv()
                         .txn(TxnRequest.newBuilder()
                                 .addSuccess(RequestOp.newBuilder().setRequestTxn(inner))
                                 .build());
-                taken++;
-                settle(api);
+                accepted++;
+                commitBackend(api);
             }
         } catch (StatusRuntimeException e) {
             assertThat(e).hasMessage(NO_SPACE);
         }
-        assertThat(taken).isBetween(4, 8);
-        // etcd's file grows by whole pages, and by copies of those that change.
-        assertThat(size(api)).isLessThan(fresh.kind().isEtcd() ? QUOTA + (1 << 20) : QUOTA);
+        assertThat(accepted).isBetween(4, 8);
+        // etcd's file grows by whole pages and by copy-on-write.
+        assertThat(size(api)).isLessThan(fresh.kind().isEtcd() ? QUOTA_BYTES + (1 << 20) : QUOTA_BYTES);
     }
 
     @Test
-    void the_alarm_stays_through_a_restart_and_only_what_adds_is_refused() {
+    void alarm_survives_a_restart_and_rejects_only_requests_that_add_data() {
         int keys = fill(fresh.api());
-        assertThatThrownBy(() -> put(fresh.api(), "k", 3 * FILLING)).hasMessage(NO_SPACE);
+        assertThatThrownBy(() -> put(fresh.api(), "k", 3 * FILL_VALUE_BYTES)).hasMessage(NO_SPACE);
         awaitAlarm(fresh.api());
         fresh.server().kill();
         fresh.server().start();
@@ -164,8 +169,8 @@ class QuotaTest {
             assertThat(count(api)).isEqualTo(keys - 1);
             disarm(api);
             assertThat(put(api, "k", 0)).isEqualTo(keys + 3);
-            // The alarm has ended, but there is no more room than before.
-            assertThatThrownBy(() -> put(api, "k", 4 * FILLING)).hasMessage(NO_SPACE);
+            // The alarm is cleared, but the store is still nearly full.
+            assertThatThrownBy(() -> put(api, "k", 4 * FILL_VALUE_BYTES)).hasMessage(NO_SPACE);
             awaitAlarm(api);
         }
     }

@@ -9,22 +9,21 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /**
- * Makes requests of a script at random, on few keys and revisions, so that they meet each other's effects. Not thread
- * safe.
+ * Generates random script requests over few keys and revisions, so that they interact. Not thread-safe.
  *
- * <p>Left out is what Nightjar means to answer otherwise than etcd: a sort target without an order but with a limit; in
- * one transaction, a deletion without an end or in a nested transaction together with a put of its keys. For that,
- * transactions put keys of the lower half and delete keys of the upper half; other requests do both everywhere.
+ * <p>Omits the cases in which Nightjar intentionally differs from etcd: a sort target with a limit but no sort order,
+ * and a put that overlaps an open-ended or nested delete in the same transaction. To avoid the latter, transactions put
+ * only low keys and delete only high keys.
  */
 final class RandomRequests {
-    /** No more, since equal keys are in the order of etcd's sort, which is stable only for twelve. */
-    private static final List<String> LOW = List.of("a", "a\\000", "b", "b\\377", "c", "d");
+    /** At most twelve keys in total: etcd's sort is stable only up to that size, and ties must have a defined order. */
+    private static final List<String> LOW_KEYS = List.of("a", "a\\000", "b", "b\\377", "c", "d");
 
-    private static final List<String> HIGH = List.of("m", "n", "n\\000", "p", "q", "q\\377");
+    private static final List<String> HIGH_KEYS = List.of("m", "n", "n\\000", "p", "q", "q\\377");
     private static final List<String> ORDERS = List.of("NONE", "ASCEND", "DESCEND");
     private static final List<String> TARGETS = List.of("KEY", "VERSION", "CREATE", "MOD", "VALUE");
     private static final List<String> RESULTS = List.of("EQUAL", "GREATER", "LESS", "NOT_EQUAL");
-    private static final int MOST_DEPTH = 3;
+    private static final int MAX_DEPTH = 3;
 
     private final RandomGenerator random;
     private long revision = 1;
@@ -33,8 +32,8 @@ final class RandomRequests {
         this.random = random;
     }
 
-    /** The store's revision is known to be this. */
-    void at(long newRevision) {
+    /** Sets the current revision of the store, around which requested revisions are chosen. */
+    void setRevision(long newRevision) {
         revision = newRevision;
     }
 
@@ -47,7 +46,7 @@ final class RandomRequests {
             return "range " + range();
         }
         if (kind < 58) {
-            return "rangestream " + streamed();
+            return "rangestream " + rangeStream();
         }
         if (kind < 68) {
             return "delete " + keys(anyKey(), true) + flag("prev_kv", 2);
@@ -63,26 +62,26 @@ final class RandomRequests {
         return oneIn(oneIn) ? " " + name + ": true" : "";
     }
 
-    private <T> T pick(List<T> all) {
-        return all.get(random.nextInt(all.size()));
+    private <T> T pick(List<T> choices) {
+        return choices.get(random.nextInt(choices.size()));
     }
 
     private String anyKey() {
-        return random.nextBoolean() ? pick(LOW) : pick(HIGH);
+        return random.nextBoolean() ? pick(LOW_KEYS) : pick(HIGH_KEYS);
     }
 
     private static String quoted(String name, String bytes) {
         return name + ": \"" + bytes + "\"";
     }
 
-    /** A key, or a range of any form from it on. */
-    private String keys(String key, boolean mayBeOpen) {
+    /** Returns a single key, or a range of any form that starts at it. */
+    private String keys(String key, boolean allowOpenEnd) {
         String from = quoted("key", oneIn(40) ? "" : key);
         return switch (random.nextInt(6)) {
             case 0, 1 -> from;
-            case 2 -> mayBeOpen ? from + " " + quoted("range_end", "\\000") : from;
+            case 2 -> allowOpenEnd ? from + " " + quoted("range_end", "\\000") : from;
             case 3 -> from + " " + quoted("range_end", key + "\\377\\377");
-            default -> from + " " + quoted("range_end", mayBeOpen ? anyKey() : pick(HIGH));
+            default -> from + " " + quoted("range_end", allowOpenEnd ? anyKey() : pick(HIGH_KEYS));
         };
     }
 
@@ -104,31 +103,31 @@ final class RandomRequests {
                 + " sort_order: " + order + " sort_target: " + target
                 + (limited && oneIn(2) ? " limit: " + random.nextInt(-1, 5) : "")
                 + revision()
-                + (filtered && oneIn(2) ? " min_mod_revision: " + near() : "")
-                + (filtered && oneIn(2) ? " max_mod_revision: " + near() : "")
-                + (filtered && oneIn(2) ? " min_create_revision: " + near() : "")
-                + (filtered && oneIn(2) ? " max_create_revision: " + near() : "")
+                + (filtered && oneIn(2) ? " min_mod_revision: " + nearbyRevision() : "")
+                + (filtered && oneIn(2) ? " max_mod_revision: " + nearbyRevision() : "")
+                + (filtered && oneIn(2) ? " min_create_revision: " + nearbyRevision() : "")
+                + (filtered && oneIn(2) ? " max_create_revision: " + nearbyRevision() : "")
                 + flag("keys_only", 4)
                 + flag("count_only", 6)
                 + flag("serializable", 4);
     }
 
-    private String streamed() {
+    private String rangeStream() {
         return keys(anyKey(), true)
                 + (oneIn(2) ? " limit: " + random.nextInt(-1, 5) : "")
                 + (oneIn(10) ? " sort_order: " + pick(ORDERS) : "")
-                + (oneIn(10) ? " min_mod_revision: " + near() : "")
+                + (oneIn(10) ? " min_mod_revision: " + nearbyRevision() : "")
                 + revision()
                 + flag("keys_only", 4)
                 + flag("count_only", 6);
     }
 
     private String revision() {
-        return oneIn(3) ? " revision: " + near() : "";
+        return oneIn(3) ? " revision: " + nearbyRevision() : "";
     }
 
-    /** A revision that mostly is there, but may be compacted, negative or in the future. */
-    private long near() {
+    /** Returns a revision that is usually readable, but may be compacted, negative or in the future. */
+    private long nearbyRevision() {
         return oneIn(12) ? -random.nextInt(3) : revision + 2 - random.nextInt(15);
     }
 
@@ -147,8 +146,8 @@ final class RandomRequests {
         String target = pick(TARGETS.subList(1, TARGETS.size()));
         String operand = switch (target) {
             case "VERSION" -> "version: " + random.nextInt(4);
-            case "CREATE" -> "create_revision: " + (oneIn(3) ? 0 : near());
-            case "MOD" -> "mod_revision: " + (oneIn(3) ? 0 : near());
+            case "CREATE" -> "create_revision: " + (oneIn(3) ? 0 : nearbyRevision());
+            case "MOD" -> "mod_revision: " + (oneIn(3) ? 0 : nearbyRevision());
             default -> quoted("value", Integer.toString(random.nextInt(12)));
         };
         return keys(anyKey(), true) + " target: " + target + " result: " + pick(RESULTS) + " " + operand;
@@ -157,14 +156,14 @@ final class RandomRequests {
     private String op(int depth) {
         int kind = random.nextInt(12);
         if (kind < 4) {
-            return "request_put { " + put(pick(LOW)) + " }";
+            return "request_put { " + put(pick(LOW_KEYS)) + " }";
         }
         if (kind < 8) {
             return "request_range { " + range() + " }";
         }
         if (kind < 10) {
-            return "request_delete_range { " + keys(pick(HIGH), false) + flag("prev_kv", 2) + " }";
+            return "request_delete_range { " + keys(pick(HIGH_KEYS), false) + flag("prev_kv", 2) + " }";
         }
-        return depth < MOST_DEPTH ? "request_txn { " + txn(depth + 1) + " }" : "request_range { " + range() + " }";
+        return depth < MAX_DEPTH ? "request_txn { " + txn(depth + 1) + " }" : "request_range { " + range() + " }";
     }
 }

@@ -27,7 +27,7 @@ import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A streamed range: the same answer as at once, in pieces of the right size, at one revision. */
+/** RangeStream returns the same result as Range, in bounded chunks and at a single revision. */
 @OnEveryServer
 class RangeStreamTest {
     private static final String COMPACTED = "OUT_OF_RANGE: etcdserver: mvcc: required revision has been compacted";
@@ -39,43 +39,43 @@ class RangeStreamTest {
         fresh = new FreshServer(kind);
     }
 
-    private static RangeRequest everything(UnaryOperator<RangeRequest.Builder> options) {
+    private static RangeRequest allKeys(UnaryOperator<RangeRequest.Builder> options) {
         return options.apply(RangeRequest.newBuilder().setKey(ApiClient.ZERO).setRangeEnd(ApiClient.ZERO))
                 .build();
     }
 
-    /** Puts so many keys of one size, named in order after {@code prefix}. */
+    /** Puts {@code keys} values of equal size under {@code prefix} followed by a sequence number. */
     private void fill(String prefix, int keys, int valueSize) {
         ByteString value = ByteString.copyFrom(new byte[valueSize]);
         var _ = fresh.api().fill(keys, i -> ApiClient.putRequest("%s%04d".formatted(prefix, i), value));
     }
 
-    private List<RangeResponse> pieces(RangeRequest request) {
-        List<RangeResponse> pieces = new ArrayList<>();
-        fresh.api().kv().rangeStream(request).forEachRemaining(piece -> pieces.add(piece.getRangeResponse()));
-        return pieces;
+    private List<RangeResponse> chunks(RangeRequest request) {
+        List<RangeResponse> chunks = new ArrayList<>();
+        fresh.api().kv().rangeStream(request).forEachRemaining(chunk -> chunks.add(chunk.getRangeResponse()));
+        return chunks;
     }
 
-    /** Joins the pieces of a stream, of which only the last says more than keys. */
-    private static RangeResponse join(List<RangeResponse> pieces) {
+    /** Merges the chunks of a stream, asserting that all but the last contain only key-value pairs. */
+    private static RangeResponse join(List<RangeResponse> chunks) {
         RangeResponse.Builder joined = RangeResponse.newBuilder();
-        for (RangeResponse piece : pieces.subList(0, pieces.size() - 1)) {
-            assertThat(piece.getKvsCount()).isPositive();
-            assertThat(piece)
+        for (RangeResponse chunk : chunks.subList(0, chunks.size() - 1)) {
+            assertThat(chunk.getKvsCount()).isPositive();
+            assertThat(chunk)
                     .isEqualTo(RangeResponse.newBuilder()
-                            .addAllKvs(piece.getKvsList())
+                            .addAllKvs(chunk.getKvsList())
                             .build());
         }
-        pieces.forEach(joined::mergeFrom);
-        assertThat(pieces.getLast().hasHeader()).isTrue();
+        chunks.forEach(joined::mergeFrom);
+        assertThat(chunks.getLast().hasHeader()).isTrue();
         return joined.build();
     }
 
     @Test
-    void all_options_give_the_answer_that_they_give_at_once() {
+    void stream_matches_unary_range_for_all_options() {
         fill("a", 150, 20);
         fill("b", 40, 30_000);
-        long old = fresh.api().revision();
+        long oldRevision = fresh.api().revision();
         fill("a", 20, 40_000);
         fill("c", 60, 5);
         var _ = fresh.api().delete("a0050");
@@ -88,14 +88,14 @@ class RangeStreamTest {
         for (UnaryOperator<RangeRequest.Builder> range : ranges) {
             for (int limit : List.of(0, 1, 9, 10, 11, 149, 150, 249, 1000)) {
                 for (int options = 0; options < 16; options++) {
-                    RangeRequest request = range.apply(everything(RangeRequest.Builder::clone).toBuilder())
+                    RangeRequest request = range.apply(allKeys(RangeRequest.Builder::clone).toBuilder())
                             .setLimit(limit)
                             .setKeysOnly((options & 1) != 0)
                             .setCountOnly((options & 2) != 0)
-                            .setRevision((options & 4) != 0 ? old : 0)
+                            .setRevision((options & 4) != 0 ? oldRevision : 0)
                             .setSerializable((options & 8) != 0)
                             .build();
-                    RangeResponse joined = join(pieces(request));
+                    RangeResponse joined = join(chunks(request));
                     assertThat(joined)
                             .as("%s", request)
                             .isEqualTo(fresh.api().kv().range(request));
@@ -105,131 +105,130 @@ class RangeStreamTest {
     }
 
     @Test
-    void small_pieces_double_from_ten_keys_on() {
+    void chunks_of_small_values_start_at_ten_keys_and_double() {
         fill("a", 1000, 10);
-        List<Integer> sizes = pieces(everything(all -> all)).stream()
+        List<Integer> sizes = chunks(allKeys(all -> all)).stream()
                 .map(RangeResponse::getKvsCount)
                 .toList();
         assertThat(sizes).containsExactly(10, 20, 40, 80, 160, 320, 370);
-        sizes = pieces(everything(all -> all.setLimit(100))).stream()
+        sizes = chunks(allKeys(all -> all.setLimit(100))).stream()
                 .map(RangeResponse::getKvsCount)
                 .toList();
         assertThat(sizes).containsExactly(10, 20, 40, 30);
-        sizes = pieces(everything(all -> all.setLimit(30))).stream()
+        sizes = chunks(allKeys(all -> all.setLimit(30))).stream()
                 .map(RangeResponse::getKvsCount)
                 .toList();
         assertThat(sizes).containsExactly(10, 20);
-        assertThat(pieces(everything(all -> all.setCountOnly(true)))).hasSize(1);
-        assertThat(pieces(everything(all -> all.setKey(ByteString.copyFromUtf8("x")))))
+        assertThat(chunks(allKeys(all -> all.setCountOnly(true)))).hasSize(1);
+        assertThat(chunks(allKeys(all -> all.setKey(ByteString.copyFromUtf8("x")))))
                 .hasSize(1);
     }
 
     @Test
-    void a_long_range_is_at_one_revision_whatever_is_written_meanwhile() {
+    void long_stream_reads_one_revision_despite_concurrent_writes() {
         fill("k", 3000, 10_000);
-        RangeRequest all = everything(request -> request);
+        RangeRequest all = allKeys(request -> request);
         RangeResponse whole = fresh.api().kv().range(all);
         assertThat(whole.getKvsCount()).isEqualTo(3000);
         for (long revision : List.of(0L, fresh.api().revision())) {
             RangeRequest request = all.toBuilder().setRevision(revision).build();
-            RangeResponse then = fresh.api()
+            RangeResponse expected = fresh.api()
                     .kv()
                     .range(all.toBuilder()
                             .setRevision(whole.getHeader().getRevision())
                             .build());
-            List<RangeResponse> pieces = new ArrayList<>();
-            long begin = fresh.api().revision();
+            List<RangeResponse> chunks = new ArrayList<>();
+            long startRevision = fresh.api().revision();
             Iterator<RangeStreamResponse> stream = fresh.api().kv().rangeStream(request);
             while (stream.hasNext()) {
-                RangeStreamResponse piece = stream.next();
-                assertThat(piece.getSerializedSize()).isLessThan(10 << 20);
-                pieces.add(piece.getRangeResponse());
+                RangeStreamResponse chunk = stream.next();
+                assertThat(chunk.getSerializedSize()).isLessThan(10 << 20);
+                chunks.add(chunk.getRangeResponse());
                 if (revision != 0) {
-                    fresh.api().put("k0000", "written meanwhile " + pieces.size());
-                    fresh.api().put("new" + pieces.size(), "");
+                    fresh.api().put("k0000", "written meanwhile " + chunks.size());
+                    fresh.api().put("new" + chunks.size(), "");
                     var _ = fresh.api().delete("k2999");
                 }
             }
-            assertThat(pieces).hasSizeGreaterThan(2);
-            RangeResponse joined = join(pieces);
-            assertThat(joined.getHeader().getRevision()).isEqualTo(begin);
+            assertThat(chunks).hasSizeGreaterThan(2);
+            RangeResponse joined = join(chunks);
+            assertThat(joined.getHeader().getRevision()).isEqualTo(startRevision);
             assertThat(joined.toBuilder().clearHeader().build())
-                    .isEqualTo(then.toBuilder().clearHeader().build());
+                    .isEqualTo(expected.toBuilder().clearHeader().build());
         }
     }
 
     @Test
-    void a_stream_without_a_revision_keeps_the_one_that_it_began_at() {
+    void stream_without_a_revision_stays_at_its_start_revision() {
         fill("k", 1500, 10_000);
-        List<KeyValue> before = fresh.api().kv().range(everything(all -> all)).getKvsList();
+        List<KeyValue> before = fresh.api().kv().range(allKeys(all -> all)).getKvsList();
         long revision = fresh.api().revision();
-        List<RangeResponse> pieces = new ArrayList<>();
-        Iterator<RangeStreamResponse> stream = fresh.api().kv().rangeStream(everything(all -> all));
+        List<RangeResponse> chunks = new ArrayList<>();
+        Iterator<RangeStreamResponse> stream = fresh.api().kv().rangeStream(allKeys(all -> all));
         while (stream.hasNext()) {
-            pieces.add(stream.next().getRangeResponse());
+            chunks.add(stream.next().getRangeResponse());
             fresh.api().put("k1499", "written meanwhile");
             fresh.api().put("l", "new");
         }
-        RangeResponse joined = join(pieces);
+        RangeResponse joined = join(chunks);
         assertThat(joined.getKvsList()).isEqualTo(before);
         assertThat(joined.getCount()).isEqualTo(1500);
         assertThat(joined.getHeader().getRevision()).isEqualTo(revision);
     }
 
     @Test
-    void a_compaction_that_passes_the_stream_ends_it() {
+    void compaction_past_the_stream_revision_fails_the_stream() {
         fill("k", 3000, 10_000);
-        List<KeyValue> before = fresh.api().kv().range(everything(all -> all)).getKvsList();
-        Iterator<RangeStreamResponse> stream = fresh.api().kv().rangeStream(everything(all -> all));
-        List<KeyValue> got = new ArrayList<>(stream.next().getRangeResponse().getKvsList());
+        List<KeyValue> before = fresh.api().kv().range(allKeys(all -> all)).getKvsList();
+        Iterator<RangeStreamResponse> stream = fresh.api().kv().rangeStream(allKeys(all -> all));
+        List<KeyValue> received =
+                new ArrayList<>(stream.next().getRangeResponse().getKvsList());
         fresh.api().put("k0000", "later");
         fresh.api().compact(fresh.api().put("k2999", "later"));
         assertThatThrownBy(() -> stream.forEachRemaining(
-                        piece -> got.addAll(piece.getRangeResponse().getKvsList())))
+                        chunk -> received.addAll(chunk.getRangeResponse().getKvsList())))
                 .hasMessage(COMPACTED);
-        assertThat(got).hasSizeBetween(10, 2999).isEqualTo(before.subList(0, got.size()));
+        assertThat(received).hasSizeBetween(10, 2999).isEqualTo(before.subList(0, received.size()));
     }
 
-    /**
-     * etcd sorts each piece and goes on after the last key of it, which is not the greatest: keys come twice or never.
-     */
+    /** etcd sorts each chunk and resumes after its last key, which is not the greatest, so it repeats or skips keys. */
     @Test
-    void a_sort_target_without_an_order_does_not_cost_keys() {
+    void sort_target_without_an_order_loses_no_keys() {
         for (int i = 0; i < 60; i++) {
             fresh.api().put("k%02d".formatted(i), "%02d".formatted(i * 7 % 60));
         }
-        RangeResponse sorted = join(pieces(everything(all -> all.setSortTarget(RangeRequest.SortTarget.VALUE))));
+        RangeResponse sorted = join(chunks(allKeys(all -> all.setSortTarget(RangeRequest.SortTarget.VALUE))));
         if (fresh.kind().isNightjar()) {
-            assertThat(sorted).isEqualTo(fresh.api().kv().range(everything(all -> all)));
+            assertThat(sorted).isEqualTo(fresh.api().kv().range(allKeys(all -> all)));
         } else {
             assertThat(sorted.getKvsCount()).isNotEqualTo(60);
         }
     }
 
-    /** As an API server of Kubernetes asks. */
+    /** The Kubernetes API server sends this metadata. */
     @Test
-    void a_stream_may_insist_on_a_leader() {
+    void stream_accepts_require_leader_metadata() {
         fill("a", 30, 10);
         Metadata metadata = new Metadata();
         metadata.put(Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER), "true");
         metadata.put(Metadata.Key.of("client-api-version", Metadata.ASCII_STRING_MARSHALLER), "3.7.0");
-        List<RangeResponse> pieces = new ArrayList<>();
+        List<RangeResponse> chunks = new ArrayList<>();
         fresh.api()
                 .kv()
                 .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(metadata))
-                .rangeStream(everything(all -> all))
-                .forEachRemaining(piece -> pieces.add(piece.getRangeResponse()));
-        assertThat(join(pieces)).isEqualTo(fresh.api().kv().range(everything(all -> all)));
+                .rangeStream(allKeys(all -> all))
+                .forEachRemaining(chunk -> chunks.add(chunk.getRangeResponse()));
+        assertThat(join(chunks)).isEqualTo(fresh.api().kv().range(allKeys(all -> all)));
     }
 
     @Test
-    void a_stream_that_is_given_up_leaves_the_server_as_it_was() {
+    void cancelled_streams_do_not_affect_later_ones() {
         fill("k", 1000, 10_000);
         for (int i = 0; i < 100; i++) {
             try (Context.CancellableContext context = Context.current().withCancellation()) {
                 context.run(() -> {
                     KVGrpc.KVBlockingStub kv = fresh.api().kv();
-                    assertThat(kv.rangeStream(everything(all -> all))
+                    assertThat(kv.rangeStream(allKeys(all -> all))
                                     .next()
                                     .getRangeResponse()
                                     .getKvsCount())
@@ -237,20 +236,20 @@ class RangeStreamTest {
                 });
             }
         }
-        assertThat(join(pieces(everything(all -> all))).getKvsCount()).isEqualTo(1000);
+        assertThat(join(chunks(allKeys(all -> all))).getKvsCount()).isEqualTo(1000);
     }
 
     @Test
-    void large_values_after_many_small_ones_do_not_make_large_pieces() {
+    void large_values_after_many_small_ones_do_not_produce_large_chunks() {
         fill("a", 2000, 10);
         for (int i = 0; i < 20; i++) {
             fresh.api().put(ByteString.copyFromUtf8("b%04d".formatted(i)), ByteString.copyFrom(new byte[1_000_000]));
         }
-        List<RangeResponse> pieces = pieces(everything(all -> all));
-        // etcd goes by the size of the last piece and sends all of these in one.
+        List<RangeResponse> chunks = chunks(allKeys(all -> all));
+        // etcd sizes each chunk from the previous one, so it sends all the large values in one chunk.
         if (fresh.kind().isNightjar()) {
-            pieces.forEach(piece -> assertThat(piece.getSerializedSize()).isLessThan(4_000_000));
+            chunks.forEach(chunk -> assertThat(chunk.getSerializedSize()).isLessThan(4_000_000));
         }
-        assertThat(join(pieces).getKvsCount()).isEqualTo(2020);
+        assertThat(join(chunks).getKvsCount()).isEqualTo(2020);
     }
 }

@@ -28,11 +28,11 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Transactions that only read: they do not pass through the log, and can be given up at any time. */
+/** Read-only transactions bypass the Raft log and can be cancelled at any time. */
 @OnEveryServer
 class ReadOnlyTxnTest {
     private static final int CLIENTS = 4;
-    private static final int CALLS_OF_A_CLIENT = 1000;
+    private static final int CALLS_PER_CLIENT = 1000;
 
     @RegisterExtension
     final FreshServer fresh;
@@ -62,8 +62,8 @@ class ReadOnlyTxnTest {
                 .getRaftAppliedIndex();
     }
 
-    /** By how much the applied index moves: one entry each for what passes through the log. */
-    private long entries(int times, TxnRequest request) {
+    /** Sends the request {@code times} times and returns how far the applied index advanced. */
+    private long entriesApplied(int times, TxnRequest request) {
         long before = appliedIndex();
         for (int i = 0; i < times; i++) {
             var _ = fresh.api().kv().txn(request);
@@ -72,7 +72,7 @@ class ReadOnlyTxnTest {
     }
 
     @Test
-    void reads_do_not_pass_through_the_log() {
+    void read_only_transactions_bypass_the_raft_log() {
         for (int i = 0; i < 5; i++) {
             fresh.api().put("k" + i, "v");
         }
@@ -81,16 +81,16 @@ class ReadOnlyTxnTest {
                 .setTarget(Compare.CompareTarget.VERSION)
                 .setResult(Compare.CompareResult.GREATER)
                 .build();
-        assertThat(entries(
+        assertThat(entriesApplied(
                         10, TxnRequest.newBuilder().addSuccess(range(0, false)).build()))
                 .isZero();
-        assertThat(entries(
+        assertThat(entriesApplied(
                         10, TxnRequest.newBuilder().addSuccess(range(0, true)).build()))
                 .isZero();
-        assertThat(entries(10, TxnRequest.newBuilder().addCompare(exists).build()))
+        assertThat(entriesApplied(10, TxnRequest.newBuilder().addCompare(exists).build()))
                 .isZero();
-        assertThat(entries(10, TxnRequest.getDefaultInstance())).isZero();
-        assertThat(entries(
+        assertThat(entriesApplied(10, TxnRequest.getDefaultInstance())).isZero();
+        assertThat(entriesApplied(
                         10,
                         TxnRequest.newBuilder()
                                 .addCompare(exists)
@@ -101,7 +101,7 @@ class ReadOnlyTxnTest {
     }
 
     @Test
-    void what_might_write_does_even_if_it_changes_nothing() {
+    void transactions_that_might_write_are_logged_even_if_they_change_nothing() {
         fresh.api().put("k", "v");
         RequestOp nested = RequestOp.newBuilder()
                 .setRequestTxn(TxnRequest.newBuilder().addSuccess(range(0, false)))
@@ -115,14 +115,14 @@ class ReadOnlyTxnTest {
                         .addSuccess(range(0, false))
                         .addFailure(delete)
                         .build())) {
-            assertThat(entries(10, request)).isEqualTo(10);
+            assertThat(entriesApplied(10, request)).isEqualTo(10);
         }
         assertThat(fresh.api().revision()).isEqualTo(2);
     }
 
-    /** A deadline of two milliseconds sometimes is enough and sometimes not; whatever comes is right. */
+    /** With deadlines below two milliseconds only some calls complete; those that do must be correct. */
     @Test
-    void reads_that_are_given_up_do_no_harm() throws Exception {
+    void expired_reads_do_not_affect_other_requests() throws Exception {
         for (int i = 0; i < 100; i++) {
             fresh.api().put("k" + i, "v");
         }
@@ -132,13 +132,13 @@ class ReadOnlyTxnTest {
             List<Future<List<String>>> running = new ArrayList<>();
             for (int i = 0; i < CLIENTS; i++) {
                 int client = i;
-                running.add(threads.submit(() -> reads(client)));
+                running.add(threads.submit(() -> runReads(client)));
             }
             for (Future<List<String>> client : running) {
                 outcomes.addAll(client.get());
             }
         }
-        assertThat(outcomes).hasSize(CLIENTS * CALLS_OF_A_CLIENT);
+        assertThat(outcomes).hasSize(CLIENTS * CALLS_PER_CLIENT);
         assertThat(fresh.api().put("k", "still here")).isEqualTo(102);
         TxnResponse last = fresh.api()
                 .kv()
@@ -146,12 +146,12 @@ class ReadOnlyTxnTest {
         assertThat(last.getResponses(0).getResponseRange().getCount()).isEqualTo(101);
     }
 
-    private List<String> reads(int client) {
+    private List<String> runReads(int client) {
         List<String> outcomes = new ArrayList<>();
-        for (int i = 0; i < CALLS_OF_A_CLIENT; i++) {
+        for (int i = 0; i < CALLS_PER_CLIENT; i++) {
             long revision = List.of(0L, 49L, 60L, 1000L).get((client + i) % 4);
             KVGrpc.KVBlockingStub kv = fresh.api().kv().withDeadlineAfter(i % 20 * 100L, TimeUnit.MICROSECONDS);
-            String outcome = i % 5 == 0 ? range(kv, revision) : read(kv, revision, i % 3 == 0);
+            String outcome = i % 5 == 0 ? range(kv, revision) : txn(kv, revision, i % 3 == 0);
             if (!outcome.startsWith("DEADLINE_EXCEEDED")) {
                 assertThat(outcome).isEqualTo(expected(revision));
             }
@@ -177,7 +177,7 @@ class ReadOnlyTxnTest {
         }
     }
 
-    private static String read(KVGrpc.KVBlockingStub kv, long revision, boolean serializable) {
+    private static String txn(KVGrpc.KVBlockingStub kv, long revision, boolean serializable) {
         try {
             TxnResponse response = kv.txn(TxnRequest.newBuilder()
                     .addSuccess(range(0, serializable))

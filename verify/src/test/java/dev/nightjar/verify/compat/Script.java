@@ -16,35 +16,35 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Requests to a fresh store and the answers to them, as text. A request is a method and a message in protobuf's text
- * form, its answer the fields of the response message, one a line, or the status code and message of an error:
+ * A text file of requests to an empty store and their expected responses. A request is a method name and a message in
+ * protobuf text format. A response is one line per field, or the status code and message of an error:
  *
  * <pre>
- * # Comments say what is looked at.
+ * # A comment describes the case.
  * put key: "a" value: "1"
- * = @2                                          a header with cluster, member and term, at revision 2
+ * = @2                       a header with cluster ID, member ID and term, at revision 2
  * range key: "a" revision: 9
  * ! OUT_OF_RANGE etcdserver: mvcc: required revision is a future revision
  * </pre>
  *
- * <p>Answers are recorded from a real etcd. Where Nightjar means to answer otherwise, the lines of etcd's answer begin
- * with {@code etcd}, the lines without are Nightjar's, and a comment says why.
+ * <p>Responses are recorded from etcd. Where Nightjar intentionally differs, etcd's lines are prefixed with
+ * {@code etcd}, the unprefixed lines are Nightjar's, and a comment gives the reason.
  */
 final class Script {
     private static final String ETCD = "etcd";
 
-    /** One request, the text before it and the answers to it. */
-    record Step(List<String> before, String request, List<String> answer, List<String> etcdAnswer) {
+    /** One request with its preceding comment lines and its expected responses. */
+    record Step(List<String> comments, String request, List<String> response, List<String> etcdResponse) {
         List<String> expected(ServerKind kind) {
-            return kind.isEtcd() && !etcdAnswer.isEmpty() ? etcdAnswer : answer;
+            return kind.isEtcd() && !etcdResponse.isEmpty() ? etcdResponse : response;
         }
 
         private List<String> lines() {
             return Stream.of(
-                            before.stream(),
+                            comments.stream(),
                             Stream.of(request),
-                            answer.stream(),
-                            etcdAnswer.stream().map(line -> ETCD + line))
+                            response.stream(),
+                            etcdResponse.stream().map(line -> ETCD + line))
                     .flatMap(lines -> lines)
                     .toList();
         }
@@ -58,10 +58,10 @@ final class Script {
         this.steps = steps;
     }
 
-    /** All scripts in a folder of the test's resources. */
-    static List<Script> all(String folder) {
+    /** Reads all scripts in a directory of the test resources. */
+    static List<Script> readAll(String directory) {
         try (Stream<Path> files =
-                Files.list(ToolCache.module().resolve("src/test/resources").resolve(folder))) {
+                Files.list(ToolCache.module().resolve("src/test/resources").resolve(directory))) {
             return files.sorted().map(Script::read).toList();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -78,23 +78,23 @@ final class Script {
 
     private static List<Step> parse(List<String> lines) {
         List<Step> steps = new ArrayList<>();
-        List<String> before = new ArrayList<>();
+        List<String> comments = new ArrayList<>();
         for (String line : lines) {
             if (line.isBlank() || line.startsWith("#")) {
-                before.add(line);
-            } else if (isAnswer(line)) {
-                steps.getLast().answer().add(line);
+                comments.add(line);
+            } else if (isResponse(line)) {
+                steps.getLast().response().add(line);
             } else if (line.startsWith(ETCD)) {
-                steps.getLast().etcdAnswer().add(line.substring(ETCD.length()));
+                steps.getLast().etcdResponse().add(line.substring(ETCD.length()));
             } else {
-                steps.add(new Step(List.copyOf(before), line, new ArrayList<>(), new ArrayList<>()));
-                before.clear();
+                steps.add(new Step(List.copyOf(comments), line, new ArrayList<>(), new ArrayList<>()));
+                comments.clear();
             }
         }
         return steps;
     }
 
-    private static boolean isAnswer(String line) {
+    private static boolean isResponse(String line) {
         return line.startsWith("=") || line.startsWith("!");
     }
 
@@ -106,15 +106,18 @@ final class Script {
         return List.copyOf(steps);
     }
 
-    /** Writes the file anew with the answers that etcd gives; answers that are Nightjar's own stay as they are. */
+    /** Rewrites the file with etcd's current responses, keeping those in which Nightjar intentionally differs. */
     void record(Function<String, List<String>> etcd) {
         List<String> lines = new ArrayList<>();
         for (Step step : steps) {
-            List<String> now = etcd.apply(step.request());
-            boolean differs = !step.etcdAnswer().isEmpty();
-            lines.addAll(
-                    new Step(step.before(), step.request(), differs ? step.answer() : now, differs ? now : List.of())
-                            .lines());
+            List<String> recorded = etcd.apply(step.request());
+            boolean differs = !step.etcdResponse().isEmpty();
+            lines.addAll(new Step(
+                            step.comments(),
+                            step.request(),
+                            differs ? step.response() : recorded,
+                            differs ? recorded : List.of())
+                    .lines());
         }
         try {
             Files.write(file, lines);

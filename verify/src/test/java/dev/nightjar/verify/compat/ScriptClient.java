@@ -49,7 +49,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Stream;
 
-/** Sends the requests of a script and turns the answers into its text; owned by the test's thread. */
+/** Sends script requests over gRPC and renders the responses in script format. Not thread-safe. */
 final class ScriptClient {
     private final ApiClient anonymous;
     private ApiClient api;
@@ -59,8 +59,8 @@ final class ScriptClient {
         this.api = api;
     }
 
-    /** The answer to one request line. */
-    List<String> answer(String line) {
+    /** Sends one request line and returns the response lines. */
+    List<String> send(String line) {
         String method = line.substring(0, (line + " ").indexOf(' '));
         String body = line.substring(method.length());
         try {
@@ -68,7 +68,7 @@ final class ScriptClient {
         } catch (StatusRuntimeException e) {
             return List.of("! " + e.getStatus().getCode() + " " + e.getStatus().getDescription());
         } catch (TextFormat.ParseException e) {
-            throw new AssertionError("not a request: " + line, e);
+            throw new AssertionError("malformed request: " + line, e);
         }
     }
 
@@ -129,12 +129,12 @@ final class ScriptClient {
             case "defragment" ->
                 api.maintenance()
                         .defragment(parse(body, DefragmentRequest.newBuilder()).build());
-            default -> otherCall(method, body);
+            default -> callByName(method, body);
         };
     }
 
-    /** Calls of services that have few go by their own names. */
-    private Message otherCall(String name, String body) throws TextFormat.ParseException {
+    /** Calls a method of the Auth, Lock or Election service by its protobuf name. */
+    private Message callByName(String name, String body) throws TextFormat.ParseException {
         MethodDescriptor method = Stream.of(
                         AuthProto.getDescriptor().findServiceByName("Auth"),
                         LockProto.getDescriptor().findServiceByName("Lock"),
@@ -155,7 +155,7 @@ final class ScriptClient {
         }
     }
 
-    /** What depends on the time, or has no order, as if it had not. */
+    /** Normalizes the response: a positive TTL becomes 1 and keys are sorted. */
     private LeaseTimeToLiveResponse timeToLive(LeaseTimeToLiveRequest request) {
         LeaseTimeToLiveResponse response = api.lease().leaseTimeToLive(request);
         return response.toBuilder()
@@ -182,17 +182,17 @@ final class ScriptClient {
         return builder;
     }
 
-    /** Joins the chunks of a streamed range; only the last may carry the header, and only it has to. */
+    /** Merges the chunks of a streamed range, asserting that exactly the last one has a header. */
     private static RangeResponse collect(Iterator<RangeStreamResponse> chunks) {
-        RangeResponse.Builder whole = RangeResponse.newBuilder();
+        RangeResponse.Builder merged = RangeResponse.newBuilder();
         while (chunks.hasNext()) {
             RangeResponse chunk = chunks.next().getRangeResponse();
             if (chunk.hasHeader() == chunks.hasNext()) {
-                throw new AssertionError("a header belongs on the last chunk and on no other");
+                throw new AssertionError("exactly the last chunk must have a header");
             }
-            whole.mergeFrom(chunk);
+            merged.mergeFrom(chunk);
         }
-        return whole.build();
+        return merged.build();
     }
 
     private static List<String> fields(Message message) {

@@ -3,8 +3,8 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * Request scripts with recorded answers: what a client reads from etcd it must read from Nightjar, field by field.
- * Start reading at {@code Script}; the scripts are in {@code src/test/resources/compat}.
+ * Tests that Nightjar responds like etcd, field by field. Many cases are request scripts with responses recorded from
+ * etcd, in {@code src/test/resources/compat} and {@code gateway}. Start with {@code Script}.
  */
 @NullMarked
 package dev.nightjar.verify.compat;

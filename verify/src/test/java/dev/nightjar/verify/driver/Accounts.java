@@ -13,14 +13,14 @@ import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
 
-/** Users and roles in a line each; the name of a user is the password. Stateless. */
+/** Helpers to set up users and roles. Each user's password equals the user name. */
 public final class Accounts {
-    /** The user and the role that may do everything. */
+    /** Name of the root user and the root role. */
     public static final String ROOT = "root";
 
     private Accounts() {}
 
-    /** Adds a user with some roles. */
+    /** Adds a user and grants it the given roles. */
     public static void addUser(ApiClient admin, String name, String... roles) {
         var _ = admin.auth()
                 .userAdd(AuthUserAddRequest.newBuilder()
@@ -36,7 +36,7 @@ public final class Accounts {
         }
     }
 
-    /** Adds a role that opens a key, or a range of keys. */
+    /** Adds a role with a permission for one key or key range. */
     public static void addRole(ApiClient admin, String name, Permission.Type type, String key, String rangeEnd) {
         var _ = admin.auth()
                 .roleAdd(AuthRoleAddRequest.newBuilder().setName(name).build());
@@ -50,22 +50,22 @@ public final class Accounts {
                         .build());
     }
 
-    /** Adds root, switches authentication on and returns root as a client. */
-    public static ApiClient enable(ApiClient anybody) {
-        addUser(anybody, ROOT, ROOT);
-        var _ = anybody.auth().authEnable(AuthEnableRequest.getDefaultInstance());
-        return logIn(anybody, ROOT);
+    /** Adds the root user, enables authentication and returns a client authenticated as root. */
+    public static ApiClient enable(ApiClient client) {
+        addUser(client, ROOT, ROOT);
+        var _ = client.auth().authEnable(AuthEnableRequest.getDefaultInstance());
+        return logIn(client, ROOT);
     }
 
-    /** A user as a client, with a new token. */
-    public static ApiClient logIn(ApiClient anybody, String name) {
-        return anybody.withToken(token(anybody, name));
+    /** Returns a client that sends a new token of the given user. */
+    public static ApiClient logIn(ApiClient client, String name) {
+        return client.withToken(token(client, name));
     }
 
-    /** A new token of a user. */
-    public static String token(ApiClient anybody, String name) {
+    /** Authenticates a user and returns the new token. */
+    public static String token(ApiClient client, String name) {
         AuthenticateRequest request =
                 AuthenticateRequest.newBuilder().setName(name).setPassword(name).build();
-        return anybody.auth().authenticate(request).getToken();
+        return client.auth().authenticate(request).getToken();
     }
 }

@@ -48,79 +48,79 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 
-/** One connection to a server, through the generated stubs and nothing else; any thread. */
+/** A connection to a server that uses only the generated gRPC stubs, without a client library. Thread-safe. */
 public final class ApiClient implements AutoCloseable {
-    /** Longest wait for one answer; the reference answers within milliseconds. */
+    /** Deadline of a call. Generous: etcd responds within milliseconds. */
     public static final long ANSWER_SECONDS = 60;
 
-    private static final int LARGEST_MESSAGE = 256 << 20;
+    private static final int MAX_MESSAGE_BYTES = 256 << 20;
 
-    private static final int TRANSACTIONS_AT_A_TIME = 4;
+    private static final int MAX_TXNS_IN_FLIGHT = 4;
 
-    /** Fewer than a transaction may have operations, and than the calls that a connection may have. */
-    private static final int PUTS_AT_A_TIME = 100;
+    /** Below the default limits on operations per transaction and streams per connection. */
+    private static final int MAX_BATCH_PUTS = 100;
 
-    private static final int BYTES_AT_A_TIME = 16 << 20;
+    private static final int MAX_BATCH_BYTES = 16 << 20;
 
-    /** The key of the "whole key space" range, and the end of every open range. */
+    /** The zero byte: the smallest key, and the range end that means "all following keys". */
     public static final ByteString ZERO = ByteString.copyFrom(new byte[] {0});
 
     private final ManagedChannel connection;
 
-    /** The connection, or what takes its calls before it. */
-    private final Channel plain;
+    /** The connection with any custom interceptor, but without a token. */
+    private final Channel baseChannel;
 
-    /** The same with what is added to each call. */
+    /** The channel that stubs use, which also attaches the token, if any. */
     private final Channel channel;
 
     public ApiClient(String endpoint) {
-        this(endpoint, LARGEST_MESSAGE);
+        this(endpoint, MAX_MESSAGE_BYTES);
     }
 
-    /** A client that refuses answers of more than {@code largestMessage} bytes. */
-    public ApiClient(String endpoint, int largestMessage) {
+    /** Creates a client that rejects responses larger than {@code maxMessageBytes} bytes. */
+    public ApiClient(String endpoint, int maxMessageBytes) {
         connection = NettyChannelBuilder.forTarget(endpoint)
                 .usePlaintext()
-                .maxInboundMessageSize(largestMessage)
+                .maxInboundMessageSize(maxMessageBytes)
                 .intercept(Tape.of(endpoint))
                 .build();
-        plain = connection;
+        baseChannel = connection;
         channel = connection;
     }
 
-    /** A client that speaks TLS. */
+    /** Creates a client that uses TLS. */
     public ApiClient(String endpoint, SslContext tls) {
         connection = NettyChannelBuilder.forTarget(endpoint)
                 .sslContext(tls)
-                .maxInboundMessageSize(LARGEST_MESSAGE)
+                .maxInboundMessageSize(MAX_MESSAGE_BYTES)
                 .build();
-        plain = connection;
+        baseChannel = connection;
         channel = connection;
     }
 
-    private ApiClient(ManagedChannel connection, Channel plain, Channel channel) {
+    private ApiClient(ManagedChannel connection, Channel baseChannel, Channel channel) {
         this.connection = connection;
-        this.plain = plain;
+        this.baseChannel = baseChannel;
         this.channel = channel;
     }
 
-    /** The same connection, with a token on each call. */
+    /** Returns a client on the same connection that sends {@code token} with each call. */
     public ApiClient withToken(String token) {
         Metadata headers = new Metadata();
         headers.put(Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER), token);
         return new ApiClient(
                 connection,
-                plain,
-                ClientInterceptors.intercept(plain, MetadataUtils.newAttachHeadersInterceptor(headers)));
+                baseChannel,
+                ClientInterceptors.intercept(baseChannel, MetadataUtils.newAttachHeadersInterceptor(headers)));
     }
 
-    /** The same connection, with somebody who may take its calls. */
-    public ApiClient with(ClientInterceptor taker) {
-        Channel taken = ClientInterceptors.intercept(connection, taker);
-        return new ApiClient(connection, taken, taken);
+    /** Returns a client on the same connection whose calls pass through the interceptor. */
+    public ApiClient with(ClientInterceptor interceptor) {
+        Channel intercepted = ClientInterceptors.intercept(connection, interceptor);
+        return new ApiClient(connection, intercepted, intercepted);
     }
 
-    /** For calls that no stub makes. */
+    /** Returns the channel, for calls that have no stub here. */
     public Channel channel() {
         return channel;
     }
@@ -169,19 +169,19 @@ public final class ApiClient implements AutoCloseable {
         return LeaseGrpc.newFutureStub(channel).withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS);
     }
 
-    /** A stub for renewals, without a deadline. */
-    LeaseGrpc.LeaseStub renewals() {
+    /** Returns a stub for keep-alive streams, without a deadline. */
+    LeaseGrpc.LeaseStub keepAliveStub() {
         return LeaseGrpc.newStub(channel);
     }
 
-    /** Makes a lease and returns its id. */
+    /** Grants a lease and returns its ID. */
     public long grant(long ttlSeconds) {
         return lease().leaseGrant(
                         LeaseGrantRequest.newBuilder().setTTL(ttlSeconds).build())
                 .getID();
     }
 
-    /** Seconds that a lease lasts, -1 if there is none. */
+    /** Returns the remaining TTL of a lease in seconds, or -1 if it does not exist. */
     public long timeToLive(long lease) {
         return lease().leaseTimeToLive(
                         LeaseTimeToLiveRequest.newBuilder().setID(lease).build())
@@ -196,63 +196,60 @@ public final class ApiClient implements AutoCloseable {
         return ClusterGrpc.newBlockingStub(channel).withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS);
     }
 
-    /** A stub for watches, without a deadline. */
+    /** Returns a stub for watch streams, without a deadline. */
     public WatchGrpc.WatchStub watch() {
         return WatchGrpc.newStub(channel);
     }
 
-    /** Puts and returns the new revision. */
+    /** Puts a key and returns the new revision. */
     public long put(String key, String value) {
         return put(ByteString.copyFromUtf8(key), ByteString.copyFromUtf8(value));
     }
 
-    /** Puts and returns the new revision. */
+    /** Puts a key and returns the new revision. */
     public long put(ByteString key, ByteString value) {
         PutRequest request = PutRequest.newBuilder().setKey(key).setValue(value).build();
         return kv().put(request).getHeader().getRevision();
     }
 
-    /**
-     * Puts so many keys, a hundred in a transaction, with a few transactions on their way at a time; returns the new
-     * revision.
-     */
+    /** Puts {@code count} keys in pipelined transactions of 100 puts and returns the last revision. */
     public long fill(int count, IntFunction<PutRequest> puts) {
         long revision = 0;
-        ArrayDeque<ListenableFuture<TxnResponse>> answers = new ArrayDeque<>();
-        for (int i = 0; i < count || !answers.isEmpty(); i += PUTS_AT_A_TIME) {
+        ArrayDeque<ListenableFuture<TxnResponse>> responses = new ArrayDeque<>();
+        for (int i = 0; i < count || !responses.isEmpty(); i += MAX_BATCH_PUTS) {
             if (i < count) {
                 TxnRequest.Builder txn = TxnRequest.newBuilder();
-                for (int j = i; j < Math.min(count, i + PUTS_AT_A_TIME); j++) {
+                for (int j = i; j < Math.min(count, i + MAX_BATCH_PUTS); j++) {
                     txn.addSuccess(RequestOp.newBuilder().setRequestPut(puts.apply(j)));
                 }
-                answers.add(asyncKv().txn(txn.build()));
+                responses.add(asyncKv().txn(txn.build()));
             }
-            if (i >= count || answers.size() == TRANSACTIONS_AT_A_TIME) {
-                TxnResponse answer = Futures.getUnchecked(answers.remove());
-                revision = Math.max(revision, answer.getHeader().getRevision());
+            if (i >= count || responses.size() == MAX_TXNS_IN_FLIGHT) {
+                TxnResponse response = Futures.getUnchecked(responses.remove());
+                revision = Math.max(revision, response.getHeader().getRevision());
             }
         }
         return revision;
     }
 
     /**
-     * Makes so many puts with a revision each, a hundred or 16 MiB on their way at a time, so that any of these may come
-     * first; returns the new revision.
+     * Sends {@code count} individual puts, up to 100 or 16 MiB concurrently, and returns the last revision. Concurrent
+     * puts may be applied in any order.
      */
     public long hurry(int count, IntFunction<PutRequest> puts) {
         long revision = 0;
         int next = 0;
         while (next < count) {
-            List<ListenableFuture<PutResponse>> answers = new ArrayList<>();
+            List<ListenableFuture<PutResponse>> responses = new ArrayList<>();
             int bytes = 0;
-            while (next < count && answers.size() < PUTS_AT_A_TIME && bytes < BYTES_AT_A_TIME) {
+            while (next < count && responses.size() < MAX_BATCH_PUTS && bytes < MAX_BATCH_BYTES) {
                 PutRequest put = puts.apply(next++);
                 bytes += put.getSerializedSize();
-                answers.add(asyncKv().put(put));
+                responses.add(asyncKv().put(put));
             }
-            for (ListenableFuture<PutResponse> answer : answers) {
+            for (ListenableFuture<PutResponse> response : responses) {
                 revision = Math.max(
-                        revision, Futures.getUnchecked(answer).getHeader().getRevision());
+                        revision, Futures.getUnchecked(response).getHeader().getRevision());
             }
         }
         return revision;
@@ -276,14 +273,14 @@ public final class ApiClient implements AutoCloseable {
                         CompactionRequest.newBuilder().setRevision(revision).build());
     }
 
-    /** The current revision of the store. */
+    /** Returns the current revision of the store. */
     public long revision() {
-        RangeRequest nothing =
+        RangeRequest request =
                 RangeRequest.newBuilder().setKey(ZERO).setCountOnly(true).build();
-        return kv().range(nothing).getHeader().getRevision();
+        return kv().range(request).getHeader().getRevision();
     }
 
-    /** The end of the range of all keys that begin with {@code prefix}. */
+    /** Returns the range end that covers all keys with {@code prefix}. */
     public static ByteString prefixEnd(ByteString prefix) {
         for (int i = prefix.size() - 1; i >= 0; i--) {
             int unsigned = prefix.byteAt(i) & 0xff;

@@ -11,28 +11,31 @@ import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
-/**
- * Waits for what a server can only be asked for again and again; any thread. A question is a request over the network,
- * and its answer is what the next one waits for.
- */
+/** Waits for conditions that can only be polled. Thread-safe. */
 public final class Await {
     private static final long POLL_NANOS = Duration.ofMillis(20).toNanos();
 
     private Await() {}
 
-    /** Asks until the answer is yes; fails after {@code limit}. */
-    public static void until(String what, Duration limit, BooleanSupplier condition) {
-        long end = System.nanoTime() + limit.toNanos();
+    /**
+     * Evaluates the condition until it is true, and fails after {@code timeout}. Does not sleep: the condition is
+     * expected to block on a network round trip.
+     */
+    public static void until(String description, Duration timeout, BooleanSupplier condition) {
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
         while (!condition.getAsBoolean()) {
-            if (System.nanoTime() > end) {
-                throw new AssertionError("not within " + limit + ": " + what);
+            if (System.nanoTime() > deadlineNanos) {
+                throw new AssertionError("timed out after " + timeout + " waiting for: " + description);
             }
         }
     }
 
-    /** Like {@link #until}, at most fifty times a second, for conditions that take seconds or are cheap to test. */
-    public static void polling(String what, Duration limit, BooleanSupplier condition) {
-        until(what, limit, () -> {
+    /**
+     * Like {@link #until}, but sleeps 20 ms between attempts. For conditions that are cheap to evaluate or take seconds
+     * to hold.
+     */
+    public static void polling(String description, Duration timeout, BooleanSupplier condition) {
+        until(description, timeout, () -> {
             boolean met = condition.getAsBoolean();
             if (!met) {
                 LockSupport.parkNanos(POLL_NANOS);
@@ -41,22 +44,25 @@ public final class Await {
         });
     }
 
-    /** Calls until the server takes the call; fails after {@code limit}, and tells the last refusal. */
-    public static void untilTaken(String what, Duration limit, Runnable call) {
-        List<StatusRuntimeException> refusals = new ArrayList<>();
+    /**
+     * Retries a gRPC call until it succeeds. Fails after {@code timeout}, with the last error as a suppressed
+     * exception.
+     */
+    public static void untilTaken(String description, Duration timeout, Runnable call) {
+        List<StatusRuntimeException> failures = new ArrayList<>();
         try {
-            polling(what, limit, () -> {
+            polling(description, timeout, () -> {
                 try {
                     call.run();
                     return true;
                 } catch (StatusRuntimeException e) {
-                    refusals.clear();
-                    refusals.add(e);
+                    failures.clear();
+                    failures.add(e);
                     return false;
                 }
             });
         } catch (AssertionError e) {
-            refusals.forEach(e::addSuppressed);
+            failures.forEach(e::addSuppressed);
             throw e;
         }
     }

@@ -17,23 +17,24 @@ import org.junit.jupiter.params.provider.ArgumentsSource;
 import org.junit.jupiter.params.support.ParameterDeclarations;
 
 /**
- * The class's tests run once for every selected kind of server and every way to reach it; its constructor takes a
- * {@link ServerKind} and an {@link Entrance}.
+ * Runs a test class once per combination of selected {@link ServerKind} and {@link Entrance}, which are passed to its
+ * constructor.
  */
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)
 @ParameterizedClass(name = "{0} {1}", allowZeroInvocations = true)
-@ArgumentsSource(ByEveryEntrance.Ways.class)
+@ArgumentsSource(ByEveryEntrance.Provider.class)
 public @interface ByEveryEntrance {
     Members value() default Members.ANY;
 
-    /** Each kind that the annotation and the build ask for, with each entrance. */
-    class Ways extends AnnotationBasedArgumentsProvider<ByEveryEntrance> {
+    /** Provides each selected server kind with each security mode. */
+    class Provider extends AnnotationBasedArgumentsProvider<ByEveryEntrance> {
         @Override
         protected Stream<? extends Arguments> provideArguments(
                 ParameterDeclarations parameters, ExtensionContext context, ByEveryEntrance annotation) {
             return ServerKind.selected(annotation.value())
-                    .flatMap(kind -> Stream.of(Entrance.values()).map(entrance -> Arguments.of(kind, entrance)));
+                    .flatMap(
+                            kind -> Stream.of(Entrance.values()).map(securityMode -> Arguments.of(kind, securityMode)));
         }
     }
 }

@@ -21,9 +21,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** One call of any method, with any bytes for its requests. Started by one thread, which may wait for the end. */
+/** Calls any gRPC method with arbitrary bytes as request messages. */
 public final class BytesCall extends ClientCall.Listener<byte[]> {
-    /** Messages as they are. */
+    /** Passes message bytes through unchanged. */
     public static final MethodDescriptor.Marshaller<byte[]> BYTES = new MethodDescriptor.Marshaller<>() {
         @Override
         public InputStream stream(byte[] value) {
@@ -40,7 +40,7 @@ public final class BytesCall extends ClientCall.Listener<byte[]> {
         }
     };
 
-    /** How a call ended, and the last response that came before. */
+    /** The final status of a call and its last response, if any. */
     public record Outcome(Status status, byte @Nullable [] response) {}
 
     private final CompletableFuture<Outcome> outcome = new CompletableFuture<>();
@@ -49,33 +49,33 @@ public final class BytesCall extends ClientCall.Listener<byte[]> {
     private BytesCall() {}
 
     /**
-     * Sends the requests and says that there are no more.
+     * Starts a call, sends the requests and half-closes it.
      *
-     * @param limit the deadline that the server is told
+     * @param timeout the gRPC deadline of the call
      */
     public static CompletableFuture<Outcome> start(
             Channel channel,
             Descriptors.MethodDescriptor method,
             Metadata headers,
-            Duration limit,
+            Duration timeout,
             List<byte[]> requests) {
         String name =
                 MethodDescriptor.generateFullMethodName(method.getService().getFullName(), method.getName());
-        CallOptions options = CallOptions.DEFAULT.withDeadlineAfter(limit.toNanos(), TimeUnit.NANOSECONDS);
+        CallOptions options = CallOptions.DEFAULT.withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
         return start(channel, name, headers, options, requests);
     }
 
-    /** The same for a method given by its full name, with any options. */
+    /** Starts a call of the method with this full name, sends the requests and half-closes it. */
     public static CompletableFuture<Outcome> start(
             Channel channel, String method, Metadata headers, CallOptions options, List<byte[]> requests) {
-        // With streams both ways the client has no opinion on how many messages there should be.
-        MethodDescriptor<byte[], byte[]> anything = MethodDescriptor.<byte[], byte[]>newBuilder()
+        // Declared as bidirectional streaming so that the client does not check message counts.
+        MethodDescriptor<byte[], byte[]> descriptor = MethodDescriptor.<byte[], byte[]>newBuilder()
                 .setType(MethodDescriptor.MethodType.BIDI_STREAMING)
                 .setFullMethodName(method)
                 .setRequestMarshaller(BYTES)
                 .setResponseMarshaller(BYTES)
                 .build();
-        ClientCall<byte[], byte[]> call = channel.newCall(anything, options);
+        ClientCall<byte[], byte[]> call = channel.newCall(descriptor, options);
         BytesCall listener = new BytesCall();
         call.start(listener, headers);
         call.request(Integer.MAX_VALUE);

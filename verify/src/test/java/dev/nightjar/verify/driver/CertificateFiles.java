@@ -13,63 +13,66 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * An authority, and certificates that it has signed, as the PEM files that servers and clients read:
- * {@code authority.crt}, and {@code NAME.crt} and {@code NAME.key} for each common name. Owned by the test's thread.
+ * A test CA and the certificates it issues, as PEM files: {@code authority.crt}, and {@code NAME.crt} and
+ * {@code NAME.key} per common name. Not thread-safe.
  */
 public final class CertificateFiles {
-    private final Path folder;
+    private final Path directory;
     private final X509Bundle authority;
 
-    public CertificateFiles(Path folder) {
-        this.folder = folder;
+    public CertificateFiles(Path directory) {
+        this.directory = directory;
         try {
             authority = new CertificateBuilder()
                     .subject("CN=authority")
                     .setIsCertificateAuthority(true)
                     .ecp256()
                     .buildSelfSigned();
-            Files.createDirectories(folder);
+            Files.createDirectories(directory);
             Files.writeString(authority(), authority.getCertificatePEM());
         } catch (Exception e) {
-            throw new AssertionError("cannot make an authority in " + folder, e);
+            throw new AssertionError("cannot create a CA in " + directory, e);
         }
     }
 
     public Path folder() {
-        return folder;
+        return directory;
     }
 
     public Path authority() {
-        return folder.resolve("authority.crt");
+        return directory.resolve("authority.crt");
     }
 
-    /** The certificate of a common name, for clients and for a server on this machine; made when first asked for. */
+    /**
+     * Returns the certificate for a common name, issuing it on first use. It is valid for clients and for a server on
+     * 127.0.0.1.
+     */
     public Path certificate(String name) {
-        Path file = folder.resolve(name + ".crt");
+        Path file = directory.resolve(name + ".crt");
         if (!Files.exists(file)) {
             try {
-                X509Bundle made = new CertificateBuilder()
+                X509Bundle issued = new CertificateBuilder()
                         .subject("CN=" + name)
                         .addSanIpAddress("127.0.0.1")
                         .addExtendedKeyUsageClientAuth()
                         .addExtendedKeyUsageServerAuth()
                         .ecp256()
                         .buildIssuedBy(authority);
-                Files.writeString(key(name), made.getPrivateKeyPEM());
-                Files.writeString(file, made.getCertificatePathPEM());
+                Files.writeString(key(name), issued.getPrivateKeyPEM());
+                Files.writeString(file, issued.getCertificatePathPEM());
             } catch (Exception e) {
-                throw new AssertionError("cannot make a certificate of " + name, e);
+                throw new AssertionError("cannot issue a certificate for " + name, e);
             }
         }
         return file;
     }
 
-    /** The key of a certificate that was asked for. */
+    /** Returns the private key file, which exists once {@link #certificate} has been called for this name. */
     public Path key(String name) {
-        return folder.resolve(name + ".key");
+        return directory.resolve(name + ".key");
     }
 
-    /** The TLS of a client that shows the certificate of a common name, if it is asked for one. */
+    /** Returns a client TLS context that trusts the CA and presents the certificate for this common name. */
     public SslContext client(String name) {
         try {
             return GrpcSslContexts.forClient()
@@ -77,7 +80,7 @@ public final class CertificateFiles {
                     .keyManager(certificate(name).toFile(), key(name).toFile())
                     .build();
         } catch (IOException e) {
-            throw new AssertionError("the files in " + folder + " are of no use", e);
+            throw new AssertionError("cannot load the certificates in " + directory, e);
         }
     }
 }

@@ -23,71 +23,74 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Several members as processes of their own, with a client for each. Owned by the test's thread. */
+/**
+ * A cluster with one process and one client per member. Members are identified by index, in order of creation. Not
+ * thread-safe.
+ */
 public final class Cluster implements AutoCloseable {
-    private static final Duration AGREEMENT_LIMIT = Duration.ofSeconds(60);
+    private static final Duration CONVERGENCE_TIMEOUT = Duration.ofSeconds(60);
 
-    /** What a member says that ends because it does not belong to the cluster any more. */
-    private static final String REMOVED = "the member has been permanently removed from the cluster";
+    /** Logged by a member that exits because it was removed. */
+    private static final String REMOVED_MESSAGE = "the member has been permanently removed from the cluster";
 
-    private static final String NOBODY_ANSWERS = "could not retrieve cluster information";
-    private static final int JOIN_ATTEMPTS = 3;
+    private static final String NO_PEER_RESPONSE_MESSAGE = "could not retrieve cluster information";
+    private static final int MAX_JOIN_ATTEMPTS = 3;
 
     private final ServerKind kind;
     private final Path directory;
     private final List<String> flags;
-    private final @Nullable PeerLines lines;
+    private final @Nullable PeerLines links;
     private final boolean hasDisks;
-    private final List<Part> parts = new ArrayList<>();
-    private @Nullable PeerPort next;
+    private final List<MemberHandle> handles = new ArrayList<>();
+    private @Nullable PeerUrls nextPeerUrls;
 
-    /** Where a member hears others, and where these reach it. */
-    private record PeerPort(String listenUrl, String advertisedUrl) {}
+    /** The URL that a member listens on for peers, and the one that peers connect to. */
+    private record PeerUrls(String listenUrl, String advertisedUrl) {}
 
-    /** One member. */
-    private record Part(String name, PeerPort port, ServerUnderTest server, ApiClient api, Optional<SmallDisk> disk) {}
+    /** The process, client and disk of one member. */
+    private record MemberHandle(
+            String name, PeerUrls urls, ServerUnderTest server, ApiClient api, Optional<SmallDisk> disk) {}
 
-    private Cluster(ServerKind kind, Path directory, List<String> flags, boolean isBreakable) {
+    private Cluster(ServerKind kind, Path directory, List<String> flags, boolean injectFaults) {
         this.kind = kind;
         this.directory = directory;
         this.flags = flags;
-        lines = isBreakable && PeerLines.isSupported() ? new PeerLines() : null;
-        hasDisks = isBreakable && SmallDisk.isPossible();
+        links = injectFaults && PeerLines.isSupported() ? new PeerLines() : null;
+        hasDisks = injectFaults && SmallDisk.isPossible();
     }
 
     /**
-     * Starts a new cluster and waits until all its members serve.
+     * Starts a new cluster and waits until all members are ready.
      *
-     * @param flags of all members
+     * @param flags flags for every member
      */
     public static Cluster start(ServerKind kind, Path directory, int members, String... flags) {
         return new Cluster(kind, directory, List.of(flags), false).startNew(members);
     }
 
     /**
-     * The same with lines between the members that can be cut, and a disk for each that can be full, as far as this
-     * machine allows it.
+     * Like {@link #start}, with fault injection for peer links and disks where this machine supports it.
      *
-     * @param flags of all members
+     * @param flags flags for every member
      */
     public static Cluster startBreakable(ServerKind kind, Path directory, int members, String... flags) {
         return new Cluster(kind, directory, List.of(flags), true).startNew(members);
     }
 
     private Cluster startNew(int members) {
-        List<PeerPort> ports =
-                IntStream.range(0, members).mapToObj(this::openPort).toList();
-        String all = IntStream.range(0, members)
-                .mapToObj(i -> "m" + i + "=" + ports.get(i).advertisedUrl)
+        List<PeerUrls> peerUrls =
+                IntStream.range(0, members).mapToObj(this::allocatePeerUrls).toList();
+        String initialCluster = IntStream.range(0, members)
+                .mapToObj(i -> "m" + i + "=" + peerUrls.get(i).advertisedUrl)
                 .collect(Collectors.joining(","));
-        ports.forEach(port -> describe(port, all, "new"));
+        peerUrls.forEach(urls -> addMember(urls, initialCluster, "new"));
         startAll();
         return this;
     }
 
-    /** Starts all members that do not run and were not removed, and waits until they serve. */
+    /** Starts all stopped members that were not removed, and waits until they are ready. */
     public void startAll() {
-        List<ServerUnderTest> down = IntStream.range(0, parts.size())
+        List<ServerUnderTest> down = IntStream.range(0, handles.size())
                 .filter(i -> !server(i).isAlive() && !isRemoved(i))
                 .mapToObj(this::server)
                 .toList();
@@ -95,73 +98,70 @@ public final class Cluster implements AutoCloseable {
         down.forEach(server -> server.output().await(ServerUnderTest.READY, ServerUnderTest.START_LIMIT));
     }
 
-    private PeerPort openPort(int member) {
-        int port = Ports.free();
-        int advertised = lines == null ? port : lines.lead(member, port);
+    private PeerUrls allocatePeerUrls(int member) {
+        int urls = Ports.free();
+        int advertised = links == null ? urls : links.openProxy(member, urls);
         String host = flags.contains("--peer-auto-tls") ? "https://127.0.0.1:" : "http://127.0.0.1:";
-        return new PeerPort(host + port, host + advertised);
+        return new PeerUrls(host + urls, host + advertised);
     }
 
-    private void describe(PeerPort port, String all, String state) {
-        String name = "m" + parts.size();
+    private void addMember(PeerUrls urls, String initialCluster, String state) {
+        String name = "m" + handles.size();
         List<String> arguments = new ArrayList<>(flags);
         arguments.addAll(List.of(
                 "--name=" + name,
-                "--listen-peer-urls=" + port.listenUrl,
-                "--initial-advertise-peer-urls=" + port.advertisedUrl,
-                "--initial-cluster=" + all,
+                "--listen-peer-urls=" + urls.listenUrl,
+                "--initial-advertise-peer-urls=" + urls.advertisedUrl,
+                "--initial-cluster=" + initialCluster,
                 "--initial-cluster-state=" + state));
         ServerUnderTest server = kind.on(directory.resolve(name), arguments);
-        Optional<SmallDisk> disk = hasDisks ? Optional.of(SmallDisk.at(server.dataDirectory())) : Optional.empty();
-        parts.add(new Part(name, port, server, new ApiClient(server.endpoint()), disk));
-        if (lines != null) {
-            lines.add(server);
+        Optional<SmallDisk> disk = hasDisks ? Optional.of(SmallDisk.mount(server.dataDirectory())) : Optional.empty();
+        handles.add(new MemberHandle(name, urls, server, new ApiClient(server.endpoint()), disk));
+        if (links != null) {
+            links.add(server);
         }
     }
 
-    /** Has the cluster take in a learner and starts it; returns its number. */
+    /** Adds a learner, starts it and returns its index. */
     public int addLearner() {
         MemberAddRequest request = MemberAddRequest.newBuilder()
                 .addPeerURLs(nextPeerUrl())
                 .setIsLearner(true)
                 .build();
-        var _ = parts.getFirst().api.cluster().memberAdd(request);
+        var _ = handles.getFirst().api.cluster().memberAdd(request);
         return join();
     }
 
-    /** Where the member will be reached that joins next. */
+    /** Returns the advertised peer URL of the next member to join. */
     public String nextPeerUrl() {
-        if (next == null) {
-            next = openPort(parts.size());
+        if (nextPeerUrls == null) {
+            nextPeerUrls = allocatePeerUrls(handles.size());
         }
-        return next.advertisedUrl;
+        return nextPeerUrls.advertisedUrl;
     }
 
-    /**
-     * Starts a member that the cluster knows by {@link #nextPeerUrl} already, and waits until it serves; returns its
-     * number.
-     */
+    /** Starts the member that was added with {@link #nextPeerUrl}, waits until it is ready and returns its index. */
     public int join() {
         int joining = prepareToJoin();
         finishJoining(joining);
         return joining;
     }
 
-    /** The same without starting it. */
+    /** Like {@link #join}, but does not start the member. */
     public int prepareToJoin() {
-        PeerPort port = Objects.requireNonNull(next, "nextPeerUrl");
-        next = null;
-        String others = IntStream.range(0, parts.size())
+        PeerUrls urls = Objects.requireNonNull(nextPeerUrls, "nextPeerUrl");
+        nextPeerUrls = null;
+        String others = IntStream.range(0, handles.size())
                 .filter(i -> !isRemoved(i))
-                .mapToObj(i -> parts.get(i).name + "=" + peerUrl(i) + ",")
+                .mapToObj(i -> handles.get(i).name + "=" + peerUrl(i) + ",")
                 .collect(Collectors.joining());
-        describe(port, others + "m" + parts.size() + "=" + port.advertisedUrl, "existing");
-        return parts.size() - 1;
+        addMember(urls, others + "m" + handles.size() + "=" + urls.advertisedUrl, "existing");
+        return handles.size() - 1;
     }
 
     /**
-     * Starts a member that has not served yet, and waits until it does. It ends if nobody answers it in time, as on a
-     * busy machine; then it is started again.
+     * Starts a joining member and waits until it is ready. Retries if it exits because no peer responded in time, which
+     * happens on a loaded machine.
      */
     public void finishJoining(int member) {
         ServerUnderTest server = server(member);
@@ -170,61 +170,61 @@ public final class Cluster implements AutoCloseable {
                 server.start();
                 return;
             } catch (AssertionError e) {
-                if (attempt == JOIN_ATTEMPTS || !server.output().tail().contains(NOBODY_ANSWERS)) {
+                if (attempt == MAX_JOIN_ATTEMPTS || !server.output().tail().contains(NO_PEER_RESPONSE_MESSAGE)) {
                     throw e;
                 }
             }
         }
     }
 
-    /** Launches a member whose data was deleted, as one that joins the given others. Does not wait. */
+    /** Launches a member whose data was deleted so that it joins {@code others}. Does not wait. */
     public void launchAsExisting(int member, List<Integer> others) {
-        String all = Stream.concat(others.stream(), Stream.of(member))
-                .map(i -> parts.get(i).name + "=" + peerUrl(i))
+        String initialCluster = Stream.concat(others.stream(), Stream.of(member))
+                .map(i -> handles.get(i).name + "=" + peerUrl(i))
                 .collect(Collectors.joining(","));
-        server(member).launchWith("--initial-cluster=" + all, "--initial-cluster-state=existing");
+        server(member).launchWith("--initial-cluster=" + initialCluster, "--initial-cluster-state=existing");
     }
 
-    /** Where the others reach a member. */
+    /** Returns the advertised peer URL of a member. */
     public String peerUrl(int member) {
-        return parts.get(member).port.advertisedUrl;
+        return handles.get(member).urls.advertisedUrl;
     }
 
-    /** Where a member listens for peers, past any {@link PeerLines}. */
+    /** Returns the URL that a member listens on for peers, which bypasses {@link PeerLines}. */
     public String peerListenUrl(int member) {
-        return parts.get(member).port.listenUrl;
+        return handles.get(member).urls.listenUrl;
     }
 
-    /** Whether a member has ended because it was removed. */
+    /** Returns whether a member has exited because it was removed. */
     public boolean isRemoved(int member) {
         return server(member).hasStarted()
                 && !server(member).isAlive()
-                && server(member).output().lines().stream().anyMatch(line -> line.contains(REMOVED));
+                && server(member).output().lines().stream().anyMatch(line -> line.contains(REMOVED_MESSAGE));
     }
 
-    /** What can be cut between the members; nothing where this machine does not tell who speaks. */
+    /** Returns the peer links; empty if fault injection was not requested or is unsupported on this machine. */
     public Optional<PeerLines> lines() {
-        return Optional.ofNullable(lines);
+        return Optional.ofNullable(links);
     }
 
-    /** What a member has its files on; nothing where this machine does not let tests have disks. */
+    /** Returns the disk of a member; empty if fault injection was not requested or is unsupported on this machine. */
     public Optional<SmallDisk> disk(int member) {
-        return parts.get(member).disk;
+        return handles.get(member).disk;
     }
 
     public int size() {
-        return parts.size();
+        return handles.size();
     }
 
     public ServerUnderTest server(int member) {
-        return parts.get(member).server;
+        return handles.get(member).server;
     }
 
     public ApiClient api(int member) {
-        return parts.get(member).api;
+        return handles.get(member).api;
     }
 
-    /** A member's id. */
+    /** Returns the member ID. */
     public long id(int member) {
         return status(member).getHeader().getMemberId();
     }
@@ -233,34 +233,34 @@ public final class Cluster implements AutoCloseable {
         return api(member).maintenance().status(StatusRequest.getDefaultInstance());
     }
 
-    /** The number of the member that leads and runs, as it says itself. */
+    /** Waits until a running member reports itself as leader and returns its index. */
     public int leader() {
         int[] leader = {0};
-        Await.until("a leader that runs", AGREEMENT_LIMIT, () -> {
-            leader[0] = running().filter(this::leads).findFirst().orElse(-1);
+        Await.until("a running leader", CONVERGENCE_TIMEOUT, () -> {
+            leader[0] = running().filter(this::isLeader).findFirst().orElse(-1);
             return leader[0] >= 0;
         });
         return leader[0];
     }
 
-    private boolean leads(int member) {
+    private boolean isLeader(int member) {
         try {
             StatusResponse status = status(member);
             return status.getLeader() == status.getHeader().getMemberId();
         } catch (StatusRuntimeException e) {
-            return false; // the client has not found it again yet
+            return false; // the client has not reconnected yet
         }
     }
 
     private IntStream running() {
-        return IntStream.range(0, parts.size()).filter(i -> server(i).isAlive());
+        return IntStream.range(0, handles.size()).filter(i -> server(i).isAlive());
     }
 
-    /** Waits until all members that run have the same keys and history up to their newest revision. */
+    /** Waits until all running members report the same HashKV at the same revision. */
     public void awaitAgreement() {
         Await.until(
                 "equal hashes",
-                AGREEMENT_LIMIT,
+                CONVERGENCE_TIMEOUT,
                 () -> running().mapToObj(this::hash).distinct().count() == 1);
     }
 
@@ -269,11 +269,11 @@ public final class Cluster implements AutoCloseable {
             HashKVResponse hash = api(member).maintenance().hashKV(HashKVRequest.getDefaultInstance());
             return hash.getHash() + " at " + hash.getHashRevision();
         } catch (StatusRuntimeException e) {
-            return "none of member " + member; // the client has not found it again yet
+            return "no hash from member " + member; // the client has not reconnected yet
         }
     }
 
-    /** The names of the members as one of them knows them, in the order of their ids. */
+    /** Returns the sorted member names as listed by the given member. */
     public List<String> names(int member) {
         return api(member).cluster().memberList(MemberListRequest.getDefaultInstance()).getMembersList().stream()
                 .map(Member::getName)
@@ -283,14 +283,15 @@ public final class Cluster implements AutoCloseable {
 
     @Override
     public void close() {
-        parts.forEach(part -> part.disk.ifPresent(SmallDisk::repair)); // else nobody who writes could end
-        for (Part part : parts) {
-            part.api.close();
-            part.server.close();
-            part.disk.ifPresent(SmallDisk::close);
+        handles.forEach(
+                handle -> handle.disk.ifPresent(SmallDisk::repair)); // a process blocked on a frozen disk cannot exit
+        for (MemberHandle handle : handles) {
+            handle.api.close();
+            handle.server.close();
+            handle.disk.ifPresent(SmallDisk::close);
         }
-        if (lines != null) {
-            lines.close();
+        if (links != null) {
+            links.close();
         }
     }
 }

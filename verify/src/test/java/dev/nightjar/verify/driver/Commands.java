@@ -16,16 +16,16 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
-/** Runs programs to their end; any thread. */
+/** Runs external commands. Thread-safe. */
 public final class Commands {
-    /** How a program ended and what it printed. */
+    /** The exit code, standard output and standard error of a command. */
     public record Result(int exitCode, String output, String errors) {}
 
     private static final Set<Process> RUNNING = ConcurrentHashMap.newKeySet();
 
     static {
         Runtime.getRuntime()
-                .addShutdownHook(new Thread(() -> RUNNING.forEach(Process::destroyForcibly), "leftover processes"));
+                .addShutdownHook(new Thread(() -> RUNNING.forEach(Process::destroyForcibly), "process-cleanup"));
     }
 
     private Commands() {}
@@ -36,9 +36,9 @@ public final class Commands {
         var _ = process.onExit().thenAccept(RUNNING::remove);
     }
 
-    /** Runs a program that must succeed; returns what it printed on standard output. */
-    public static String run(Path directory, Duration limit, List<String> command) {
-        Result result = attempt(directory, limit, command, Map.of());
+    /** Runs a command that must succeed and returns its standard output. */
+    public static String run(Path directory, Duration timeout, List<String> command) {
+        Result result = attempt(directory, timeout, command, Map.of());
         if (result.exitCode() != 0) {
             throw new AssertionError("%s exited with %d%n%s%n%s"
                     .formatted(String.join(" ", command), result.exitCode(), result.output(), result.errors()));
@@ -46,11 +46,9 @@ public final class Commands {
         return result.output();
     }
 
-    /**
-     * Runs a program with variables added to the environment; fails only if it cannot be started or passes the limit.
-     */
+    /** Runs a command with additional environment variables. Fails only if it cannot be started or times out. */
     public static Result attempt(
-            Path directory, Duration limit, List<String> command, Map<String, String> environment) {
+            Path directory, Duration timeout, List<String> command, Map<String, String> environment) {
         try {
             Path output = Files.createTempFile("verify", ".out");
             Path errors = Files.createTempFile("verify", ".err");
@@ -64,11 +62,11 @@ public final class Commands {
                 builder.environment().putAll(environment);
                 Process process = start(builder);
                 destroyOnJvmExit(process);
-                boolean ended = process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS);
-                if (!ended) {
+                boolean exited = process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS);
+                if (!exited) {
                     process.destroyForcibly().waitFor();
-                    throw new AssertionError("%s did not end within %s%n%s%n%s"
-                            .formatted(String.join(" ", command), limit, text(output), text(errors)));
+                    throw new AssertionError("%s did not exit within %s%n%s%n%s"
+                            .formatted(String.join(" ", command), timeout, text(output), text(errors)));
                 }
                 return new Result(process.exitValue(), text(output), text(errors));
             } finally {
@@ -89,7 +87,7 @@ public final class Commands {
         } catch (IOException e) {
             throw new AssertionError(
                     "cannot run " + builder.command().getFirst()
-                            + ": install it, or leave the tests that need it out (verify/README.md)",
+                            + ": install it, or exclude the tests that need it (verify/README.md)",
                     e);
         }
     }

@@ -6,16 +6,16 @@ package dev.nightjar.verify.driver;
 
 import java.util.List;
 
-/** How clients reach a server and tell who they are; stateless, any thread. */
+/** How clients connect and authenticate to a server. */
 public enum Entrance {
-    /** Without TLS; users have passwords. */
+    /** Plaintext, with password authentication. */
     PLAIN,
-    /** With TLS; users have passwords. */
+    /** TLS, with password authentication. */
     TLS,
-    /** With TLS and client certificates, whose common names are users. */
+    /** TLS with client certificates; the common name is the user name. */
     CERTIFICATE;
 
-    /** The flags of a server that is entered in this way. */
+    /** Returns the server flags for this mode. */
     List<String> flags(CertificateFiles files) {
         if (this == PLAIN) {
             return List.of();
@@ -27,7 +27,7 @@ public enum Entrance {
                 : List.of(certificate, key, "--client-cert-auth", "--trusted-ca-file=" + files.authority());
     }
 
-    /** Whether users log in; else their certificates tell who they are. */
+    /** Returns whether users authenticate with passwords rather than certificates. */
     public boolean hasPasswords() {
         return this != CERTIFICATE;
     }

@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** A real etcd of the version that Nightjar answers for; owned by the test's thread. */
+/** An etcd process of the version that Nightjar is compatible with. Not thread-safe. */
 public class EtcdProcess extends ServerUnderTest {
     private final Path program = Peers.etcd();
 
@@ -27,7 +27,7 @@ public class EtcdProcess extends ServerUnderTest {
 
     @Override
     public void settleMemory() {
-        // The Go runtime returns memory by itself and offers no request for it.
+        // The Go runtime releases memory on its own and cannot be triggered externally.
     }
 
     @Override
@@ -36,11 +36,11 @@ public class EtcdProcess extends ServerUnderTest {
     }
 
     /**
-     * One of three members of a real etcd, which does not lead: the others start before it, and have a leader when it
-     * comes. Owned by the test's thread.
+     * A follower in a three-member etcd cluster. The other two members start first, so they have elected a leader when
+     * it joins.
      */
     static final class EtcdFollower extends EtcdProcess {
-        private static final String VERSION_KNOWN = "updated cluster version";
+        private static final String CLUSTER_VERSION_SET = "updated cluster version";
 
         private final List<EtcdProcess> others;
 
@@ -49,29 +49,29 @@ public class EtcdProcess extends ServerUnderTest {
             this.others = others;
         }
 
-        /** @param flags of all three */
+        /** @param flags flags for all three members */
         static EtcdFollower of(Path directory, List<String> flags) {
             List<String> names = List.of("verify", "second", "third");
             List<String> urls =
                     names.stream().map(_ -> "http://127.0.0.1:" + Ports.free()).toList();
-            String all = IntStream.range(0, names.size())
+            String initialCluster = IntStream.range(0, names.size())
                     .mapToObj(i -> names.get(i) + "=" + urls.get(i))
                     .collect(Collectors.joining(","));
-            List<List<String>> own = new ArrayList<>();
+            List<List<String>> memberFlags = new ArrayList<>();
             for (int i = 0; i < names.size(); i++) {
-                Stream<String> place = Stream.of(
+                Stream<String> peerFlags = Stream.of(
                         "--name=" + names.get(i),
                         "--listen-peer-urls=" + urls.get(i),
                         "--initial-advertise-peer-urls=" + urls.get(i),
-                        "--initial-cluster=" + all);
-                own.add(Stream.concat(flags.stream(), place).toList());
+                        "--initial-cluster=" + initialCluster);
+                memberFlags.add(Stream.concat(flags.stream(), peerFlags).toList());
             }
             return new EtcdFollower(
                     directory,
-                    own.getFirst(),
+                    memberFlags.getFirst(),
                     List.of(
-                            new EtcdProcess(directory.resolve("second"), own.get(1)),
-                            new EtcdProcess(directory.resolve("third"), own.get(2))));
+                            new EtcdProcess(directory.resolve("second"), memberFlags.get(1)),
+                            new EtcdProcess(directory.resolve("third"), memberFlags.get(2))));
         }
 
         @Override
@@ -82,8 +82,8 @@ public class EtcdProcess extends ServerUnderTest {
                 others.forEach(other -> other.output().await(READY, START_LIMIT));
             }
             super.start();
-            if (isNew) { // seconds later; before that a follower drops writes that come in a hurry
-                var _ = output().await(VERSION_KNOWN, START_LIMIT);
+            if (isNew) { // takes seconds; until then a follower drops proposals under load
+                var _ = output().await(CLUSTER_VERSION_SET, START_LIMIT);
             }
         }
 

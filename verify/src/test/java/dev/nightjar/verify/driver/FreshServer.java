@@ -20,13 +20,13 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 
 /**
- * JUnit extension: for each test a running server on an empty directory, and a client of it. What clients of the server
- * write and what their watches are told is on a {@link Tape}, which is checked in the end. The files are kept, and the
- * server's last words added to the failure, when a test fails. Owned by the test's thread.
+ * JUnit extension that gives each test a running server with an empty data directory, and a client. Writes and watch
+ * responses are recorded on a {@link Tape} and checked after the test. If the test fails, the files are kept and the
+ * tail of the server log is attached to the failure. Not thread-safe.
  */
 public final class FreshServer implements BeforeEachCallback, AfterEachCallback, TestExecutionExceptionHandler {
     private final ServerKind kind;
-    private final Entrance entrance;
+    private final Entrance securityMode;
     private final List<String> flags;
     private @Nullable CertificateFiles certificates;
     private @Nullable Path directory;
@@ -38,22 +38,25 @@ public final class FreshServer implements BeforeEachCallback, AfterEachCallback,
         this(kind, Entrance.PLAIN, flags);
     }
 
-    /** A server whose client, until there are users, is anybody, and then root if it asks for certificates. */
-    public FreshServer(ServerKind kind, Entrance entrance, String... flags) {
+    /**
+     * Creates a server with the given security mode. With TLS, the client presents root's certificate if the server
+     * requests one.
+     */
+    public FreshServer(ServerKind kind, Entrance securityMode, String... flags) {
         this.kind = kind;
-        this.entrance = entrance;
+        this.securityMode = securityMode;
         this.flags = List.of(flags);
     }
 
     @Override
     public void beforeEach(ExtensionContext context) throws IOException {
         directory = newDirectory();
-        List<String> all = new ArrayList<>(flags);
-        if (entrance != Entrance.PLAIN) {
+        List<String> allFlags = new ArrayList<>(flags);
+        if (securityMode != Entrance.PLAIN) {
             certificates = new CertificateFiles(directory);
-            all.addAll(entrance.flags(certificates));
+            allFlags.addAll(securityMode.flags(certificates));
         }
-        server = kind.on(directory, all);
+        server = kind.on(directory, allFlags);
         server.start();
         tape = Tape.begin(server.endpoint());
         api = certificates == null
@@ -61,12 +64,12 @@ public final class FreshServer implements BeforeEachCallback, AfterEachCallback,
                 : new ApiClient(server.endpoint(), certificates.client(Accounts.ROOT));
     }
 
-    /** An empty directory below {@code target/servers}, for one server or a few. */
+    /** Creates an empty directory under {@code target/servers} for one or more servers. */
     public static Path newDirectory() throws IOException {
-        return Files.createTempDirectory(Files.createDirectories(servers()), "s");
+        return Files.createTempDirectory(Files.createDirectories(serversRoot()), "s");
     }
 
-    private static Path servers() {
+    private static Path serversRoot() {
         return ToolCache.module().resolve("target/servers");
     }
 
@@ -75,33 +78,33 @@ public final class FreshServer implements BeforeEachCallback, AfterEachCallback,
     }
 
     public Entrance entrance() {
-        return entrance;
+        return securityMode;
     }
 
-    /** The files of a server with TLS, for its clients. */
+    /** Returns the certificates of a server that uses TLS. */
     public CertificateFiles certificates() {
-        return running(certificates);
+        return requireStarted(certificates);
     }
 
     public ServerUnderTest server() {
-        return running(server);
+        return requireStarted(server);
     }
 
     public ApiClient api() {
-        return running(api);
+        return requireStarted(api);
     }
 
-    private static <T> T running(@Nullable T part) {
-        if (part == null) {
-            throw new IllegalStateException("only inside a test");
+    private static <T> T requireStarted(@Nullable T value) {
+        if (value == null) {
+            throw new IllegalStateException("available only while a test is running");
         }
-        return part;
+        return value;
     }
 
     @Override
     public void handleTestExecutionException(ExtensionContext context, Throwable failure) throws Throwable {
         if (server != null) {
-            failure.addSuppressed(new AssertionError(server + " said last:\n" + server.lastWords()));
+            failure.addSuppressed(new AssertionError("log tail of " + server + ":\n" + server.logTail()));
         }
         throw failure;
     }
@@ -114,26 +117,30 @@ public final class FreshServer implements BeforeEachCallback, AfterEachCallback,
         if (server != null) {
             server.close();
         }
-        boolean isSound = context.getExecutionException().isEmpty();
+        boolean passed = context.getExecutionException().isEmpty();
         if (tape != null) {
             tape.end();
-            if (isSound) {
+            if (passed) {
                 var _ = tape.check(kind.watchChecks());
             }
         }
-        if (directory != null && isSound) {
+        if (directory != null && passed) {
             deleteTree(directory);
         }
     }
 
-    /** Deletes a directory that {@link #newDirectory} made, and all below it; refuses any other. */
+    /**
+     * Recursively deletes a directory created by {@link #newDirectory}.
+     *
+     * @throws IllegalArgumentException if {@code root} is not under {@code target/servers}
+     */
     public static void deleteTree(Path root) {
         Path absolute = root.toAbsolutePath().normalize();
-        if (!absolute.startsWith(servers()) || absolute.equals(servers())) {
-            throw new IllegalArgumentException("not a directory of a server: " + root);
+        if (!absolute.startsWith(serversRoot()) || absolute.equals(serversRoot())) {
+            throw new IllegalArgumentException("not a server directory: " + root);
         }
-        try (Stream<Path> all = Files.walk(root)) {
-            for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
+        try (Stream<Path> allFlags = Files.walk(root)) {
+            for (Path path : allFlags.sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(path);
             }
         } catch (IOException e) {

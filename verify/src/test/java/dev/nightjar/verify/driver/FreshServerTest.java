@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 class FreshServerTest {
     @Test
-    void a_directory_of_a_server_is_deleted_with_all_below_it() throws IOException {
+    void server_directory_is_deleted_recursively() throws IOException {
         Path directory = FreshServer.newDirectory();
         Files.createDirectories(directory.resolve("a/b"));
         Files.writeString(directory.resolve("a/b/c"), "c");
@@ -23,12 +23,13 @@ class FreshServerTest {
     }
 
     @Test
-    void no_other_directory_is() throws IOException {
-        Path made = FreshServer.newDirectory();
-        for (Path other :
-                new Path[] {Path.of(""), made.getParent(), made.resolve("../.."), made.resolve(".."), made.getRoot()}) {
+    void other_directories_are_rejected() throws IOException {
+        Path created = FreshServer.newDirectory();
+        for (Path other : new Path[] {
+            Path.of(""), created.getParent(), created.resolve("../.."), created.resolve(".."), created.getRoot()
+        }) {
             assertThatThrownBy(() -> FreshServer.deleteTree(other)).isInstanceOf(IllegalArgumentException.class);
         }
-        FreshServer.deleteTree(made);
+        FreshServer.deleteTree(created);
     }
 }

@@ -25,8 +25,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Has unary calls made as JSON, by the gateway's path for their method, within the thread that makes them. Streams, and
- * methods without a path, go by gRPC. Any thread.
+ * Redirects unary gRPC calls to the JSON gateway, blocking the calling thread. Streaming calls and methods without a
+ * gateway path still use gRPC. Thread-safe.
  */
 public final class JsonCalls implements ClientInterceptor {
     private static final Map<String, String> PATHS = paths("""
@@ -92,7 +92,7 @@ public final class JsonCalls implements ClientInterceptor {
         return path == null ? next.newCall(method, options) : new Call<>(method, path);
     }
 
-    /** One request, sent when the client has said that it is all. */
+    /** A unary call whose HTTP request is sent on half-close. */
     private final class Call<Q, R> extends ClientCall<Q, R> {
         private final MethodDescriptor<Q, R> method;
         private final String path;
@@ -106,8 +106,8 @@ public final class JsonCalls implements ClientInterceptor {
         }
 
         @Override
-        public void start(Listener<R> answerTo, Metadata metadata) {
-            listener = answerTo;
+        public void start(Listener<R> responseListener, Metadata metadata) {
+            listener = responseListener;
             for (String name : metadata.keys()) {
                 headers.add("Grpc-Metadata-" + name);
                 headers.add(String.valueOf(metadata.get(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER))));
@@ -122,7 +122,7 @@ public final class JsonCalls implements ClientInterceptor {
         @Override
         public void halfClose() {
             if (listener == null || request == null) {
-                throw new IllegalStateException("a call without a request");
+                throw new IllegalStateException("half-closed before a request was sent");
             }
             try {
                 String json = JsonFormat.printer().preservingProtoFieldNames().print(request);
@@ -139,14 +139,14 @@ public final class JsonCalls implements ClientInterceptor {
             }
         }
 
-        /** Names that the message does not have are an error. */
-        @SuppressWarnings("unchecked") // the prototype's builder makes what the prototype is
+        /** Parses a response; unknown fields are an error. */
+        @SuppressWarnings("unchecked") // the prototype's builder builds the prototype's type
         private R parse(String json) throws InvalidProtocolBufferException {
             var marshaller = (MethodDescriptor.PrototypeMarshaller<R>) method.getResponseMarshaller();
-            Message example = (Message) Objects.requireNonNull(marshaller.getMessagePrototype());
-            Message.Builder answer = example.newBuilderForType();
-            JsonFormat.parser().merge(json, answer);
-            return (R) answer.build();
+            Message prototype = (Message) Objects.requireNonNull(marshaller.getMessagePrototype());
+            Message.Builder builder = prototype.newBuilderForType();
+            JsonFormat.parser().merge(json, builder);
+            return (R) builder.build();
         }
 
         private static Status status(String json) {
@@ -157,12 +157,12 @@ public final class JsonCalls implements ClientInterceptor {
 
         @Override
         public void request(int messages) {
-            // There is one, and it comes.
+            // The single response is delivered without flow control.
         }
 
         @Override
         public void cancel(@Nullable String message, @Nullable Throwable cause) {
-            // It is answered before anybody could change their mind.
+            // The call completes synchronously, so there is nothing to cancel.
         }
     }
 }

@@ -14,36 +14,36 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One of three members of Nightjar that does not lead. All are within this JVM, where they start in a fraction of the
- * time; so there is no process to look into, and their log is that of the test. Owned by the test's thread.
+ * A follower in a three-member Nightjar cluster. All members run in this JVM, where they start much faster, so there is
+ * no process to inspect and they write to the test's log. Not thread-safe.
  */
 final class LocalFollower extends ServerUnderTest {
     private static final int MEMBERS = 3;
 
     private final ClusterSettings settings;
     private @Nullable LocalCluster cluster;
-    private int number;
+    private int memberIndex;
 
-    /** @param flags of all three */
+    /** @param flags flags for all three members */
     LocalFollower(Path directory, List<String> flags) {
         super(directory, flags);
-        ClusterSettings all = ClusterSettings.of(MEMBERS);
+        ClusterSettings parsed = ClusterSettings.of(MEMBERS);
         for (String flag : flags) {
-            if (flag.startsWith("--")) { // the others are for a JVM
+            if (flag.startsWith("--")) { // the rest are JVM options
                 int end = flag.indexOf('=');
-                all = end < 0
-                        ? all.with(flag.substring(2), "true")
-                        : all.with(flag.substring(2, end), flag.substring(end + 1));
+                parsed = end < 0
+                        ? parsed.with(flag.substring(2), "true")
+                        : parsed.with(flag.substring(2, end), flag.substring(end + 1));
             }
         }
-        settings = all;
+        settings = parsed;
     }
 
     private LocalMember member() {
         if (cluster == null) {
             throw new IllegalStateException("never started");
         }
-        return cluster.member(number);
+        return cluster.member(memberIndex);
     }
 
     @Override
@@ -51,12 +51,12 @@ final class LocalFollower extends ServerUnderTest {
         try {
             if (cluster == null) {
                 cluster = LocalCluster.start(settings);
-                number = (cluster.leader() + 1) % MEMBERS;
+                memberIndex = (cluster.leader() + 1) % MEMBERS;
             } else {
                 member().start();
             }
         } catch (StartFailure e) {
-            throw new AssertionError("the cluster does not start", e);
+            throw new AssertionError("the cluster failed to start", e);
         }
     }
 
@@ -100,7 +100,7 @@ final class LocalFollower extends ServerUnderTest {
 
     @Override
     public Path dataDirectory() {
-        throw new UnsupportedOperationException("its files are gone with it");
+        throw new UnsupportedOperationException("an in-process member has no accessible data directory");
     }
 
     @Override
@@ -112,12 +112,12 @@ final class LocalFollower extends ServerUnderTest {
 
     @Override
     protected List<String> program() {
-        throw new UnsupportedOperationException("there is no process");
+        throw new UnsupportedOperationException("an in-process member has no command line");
     }
 
     @Override
     public void settleMemory() {
-        // It is the test's.
+        // The heap is shared with the test.
     }
 
     @Override

@@ -4,19 +4,21 @@
  */
 package dev.nightjar.verify.driver;
 
-/** Of how many members the servers are that the scenarios of a class run on. */
+/** The cluster sizes that a test class runs on. */
 public enum Members {
-    /** One: the scenarios are about a process, its flags, files or memory, or put clusters together themselves. */
+    /**
+     * A single member only: for tests of a process, its flags, files or memory, and tests that build their own cluster.
+     */
     ONE,
 
-    /** One, and three if the build names them. */
+    /** A single member, and three members if {@value ServerKind#KINDS_PROPERTY} selects them. */
     ANY,
 
-    /** One, and three in every build: a follower has its own way to do this. */
+    /** A single member and three members in every build: for features with a separate code path on followers. */
     ONE_AND_THREE;
 
-    /** Whether the scenarios run on this kind of server unless the build names kinds. */
-    boolean usuallyInclude(ServerKind kind) {
+    /** Returns whether tests run on {@code kind} when the build does not select kinds explicitly. */
+    boolean includesByDefault(ServerKind kind) {
         return !kind.isCluster() || (this == ONE_AND_THREE && kind != ServerKind.SECURE_CLUSTER);
     }
 }

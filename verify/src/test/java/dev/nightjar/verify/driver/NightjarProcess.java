@@ -24,47 +24,47 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Nightjar from the classes of this build, in a JVM of its own, or any other way to start it that the system property
- * {@value #COMMAND_PROPERTY} names (a start script, say). Owned by the test's thread.
+ * A Nightjar process, started from the classes of this build or by the command in the system property
+ * {@value #COMMAND_PROPERTY}, such as a start script. Not thread-safe.
  */
 public final class NightjarProcess extends ServerUnderTest {
-    /** System property: program, and arguments separated by blanks, to start instead of the classes of this build. */
+    /** System property: a command, with space-separated arguments, to run instead of the classes of this build. */
     public static final String COMMAND_PROPERTY = "nightjar.verify.command";
 
     private static final Pattern HEAP_USED = Pattern.compile("(?m)^Total +\\d+ +(\\d+)");
 
-    /** What the compilers hold while they work, and what is kept for a few seconds for the next to work. */
-    private static final Pattern COMPILERS =
+    /** Matches the native memory of active JIT compilers, and the arena chunks that they pool for a few seconds. */
+    private static final Pattern COMPILER_MEMORY =
             Pattern.compile("(?:Compiler|Arena Chunk) \\(reserved=\\d+KB, committed=(\\d+)KB");
 
     private static final long IDLE_COMPILERS_KIB = 2 << 10;
 
     private static final String MAIN_CLASS = "dev.nightjar.launcher.Main";
 
-    /** The one that the script has not: it tells what the compilers hold. */
+    /** The only option added to those of the start script; needed to measure JIT compiler memory. */
     private static final String MEMORY_TRACKING = "-XX:NativeMemoryTracking=summary";
 
-    /** Unless a test gives the heap another size. */
-    private static final List<String> HEAP_FLOOR = List.of("-XX:InitialHeapSize=128m", "-XX:MinHeapSize=128m");
+    /** Applied unless the test sets {@code -Xmx}. */
+    private static final List<String> MIN_HEAP_OPTIONS = List.of("-XX:InitialHeapSize=128m", "-XX:MinHeapSize=128m");
 
-    private final List<String> archiveOptions;
+    private final List<String> aotOptions;
 
     NightjarProcess(Path directory, List<String> flags) {
-        this(directory, flags, ClassArchive.options());
+        this(directory, flags, AotCache.options());
     }
 
-    /** @param archiveOptions what the JVM is to do with an archive of classes: use one or make one */
-    NightjarProcess(Path directory, List<String> flags, List<String> archiveOptions) {
+    /** @param aotOptions JVM options that use or create the AOT cache */
+    NightjarProcess(Path directory, List<String> flags, List<String> aotOptions) {
         super(directory, flags);
-        this.archiveOptions = archiveOptions;
+        this.aotOptions = aotOptions;
     }
 
     @Override
     protected List<String> program() {
-        return program(archiveOptions, javaOptions());
+        return program(aotOptions, javaOptions());
     }
 
-    private static List<String> program(List<String> archiveOptions, List<String> javaOptions) {
+    private static List<String> program(List<String> aotOptions, List<String> javaOptions) {
         String override = System.getProperty(COMMAND_PROPERTY, "").strip();
         if (!override.isEmpty()) {
             return Arrays.asList(override.split(" +", -1));
@@ -74,16 +74,16 @@ public final class NightjarProcess extends ServerUnderTest {
         command.addAll(shippedOptions());
         command.add(MEMORY_TRACKING);
         if (javaOptions.stream().noneMatch(option -> option.startsWith("-Xmx"))) {
-            command.addAll(HEAP_FLOOR);
+            command.addAll(MIN_HEAP_OPTIONS);
         }
-        command.addAll(archiveOptions);
+        command.addAll(aotOptions);
         command.addAll(javaOptions);
         String jars = classPath().stream().map(Path::toString).collect(Collectors.joining(File.pathSeparator));
         command.addAll(List.of("-cp", jars, MAIN_CLASS));
         return command;
     }
 
-    /** Those of the start script, so that what is measured here is what users get. */
+    /** Returns the JVM options of the start script, so that tests measure the shipped configuration. */
     private static List<String> shippedOptions() {
         Path files = ToolCache.module().resolve("../dist/tree/lib");
         List<String> names = Files.exists(Path.of("/proc/self"))
@@ -94,32 +94,33 @@ public final class NightjarProcess extends ServerUnderTest {
                 .toList();
     }
 
-    /** Runs the program with other words than those that start a server, to its end. */
-    public static Commands.Result run(Duration limit, String... arguments) {
-        return run(limit, List.of(), arguments);
+    /** Runs the launcher with the given arguments and waits for it to exit. */
+    public static Commands.Result run(Duration timeout, String... arguments) {
+        return run(timeout, List.of(), arguments);
     }
 
-    /** The same with more options for the JVM. */
-    public static Commands.Result run(Duration limit, List<String> javaOptions, String... arguments) {
-        List<String> command = new ArrayList<>(program(ClassArchive.options(), javaOptions));
+    /** Runs the launcher with additional JVM options and waits for it to exit. */
+    public static Commands.Result run(Duration timeout, List<String> javaOptions, String... arguments) {
+        List<String> command = new ArrayList<>(program(AotCache.options(), javaOptions));
         command.addAll(Arrays.asList(arguments));
-        return Commands.attempt(Path.of("."), limit, command, Map.of());
+        return Commands.attempt(Path.of("."), timeout, command, Map.of());
     }
 
-    /** What the server does by itself every few minutes when there is little to do, at once. */
+    /** Triggers the GC and native heap trim that an idle server performs every few minutes. */
     @Override
     public void settleMemory() {
-        Await.until("compilers at rest", Duration.ofMinutes(2), () -> compilersKib() < IDLE_COMPILERS_KIB);
-        // GC.run would be concurrent, and leave some garbage.
+        Await.until(
+                "the JIT compilers are idle", Duration.ofMinutes(2), () -> compilerMemoryKib() < IDLE_COMPILERS_KIB);
+        // GC.run would start a concurrent cycle, which leaves some garbage.
         var _ = jcmd("GC.class_histogram");
         var _ = jcmd("System.trim_native_heap");
     }
 
-    private long compilersKib() {
-        return COMPILERS
+    private long compilerMemoryKib() {
+        return COMPILER_MEMORY
                 .matcher(jcmd("VM.native_memory"))
                 .results()
-                .mapToLong(found -> Long.parseLong(found.group(1)))
+                .mapToLong(match -> Long.parseLong(match.group(1)))
                 .sum();
     }
 
@@ -128,7 +129,7 @@ public final class NightjarProcess extends ServerUnderTest {
         String info = jcmd("GC.class_histogram"); // exact; the used heap would include new allocation buffers
         Matcher used = HEAP_USED.matcher(info);
         if (!used.find()) {
-            throw new AssertionError("jcmd does not tell the size of the heap: " + info);
+            throw new AssertionError("no heap size in jcmd output: " + info);
         }
         return OptionalLong.of(Long.parseLong(used.group(1)));
     }
@@ -143,7 +144,8 @@ public final class NightjarProcess extends ServerUnderTest {
     }
 
     /**
-     * What there is of this JVM's class path, without the tests, whose configuration files the server must not find.
+     * Returns the existing entries of this JVM's class path, without test classes, whose configuration files the server
+     * must not load.
      */
     public static List<Path> classPath() {
         return Arrays.stream(System.getProperty("java.class.path").split(File.pathSeparator, -1))
@@ -154,64 +156,65 @@ public final class NightjarProcess extends ServerUnderTest {
     }
 
     /**
-     * The archive of loaded classes that makes starts twice as fast, as the start script makes one for users: nearly
-     * every test starts a server. Any thread; one archive is made at a time.
+     * The AOT cache for server JVMs, like the one that the start script creates. It halves startup time, and nearly
+     * every test starts a server. Thread-safe.
      *
-     * <p>It lies at {@code target/server-<JVM>.aot} and fits the jars that it was made from. Before the modules are
-     * packed there are folders on the class path, which a JVM does not archive: servers start without one then.
+     * <p>The cache is stored in {@code target/server-<JVM>.aot} and is valid only for the jars it was built from.
+     * Before the modules are packaged the class path contains directories, which the JVM cannot archive, so servers
+     * start without a cache.
      */
-    private static final class ClassArchive {
+    private static final class AotCache {
         private static @Nullable List<String> options;
 
-        private ClassArchive() {}
+        private AotCache() {}
 
-        /** The options of a JVM that make it use the archive; none if there can be no archive. */
+        /** Returns the JVM options that enable the cache, building it if necessary; empty if no cache can be built. */
         static synchronized List<String> options() {
-            List<String> known = options;
-            if (known == null) {
-                known = find();
-                options = known;
+            List<String> cached = options;
+            if (cached == null) {
+                cached = find();
+                options = cached;
             }
-            return known;
+            return cached;
         }
 
         private static List<String> find() {
             if (NightjarProcess.classPath().stream().anyMatch(Files::isDirectory)) {
                 return List.of();
             }
-            Path archive = ToolCache.module().resolve("target").resolve("server-%s.aot".formatted(Runtime.version()));
+            Path cache = ToolCache.module().resolve("target").resolve("server-%s.aot".formatted(Runtime.version()));
             try {
-                if (!isOfThisBuild(archive)) {
-                    make(archive);
+                if (!isUpToDate(cache)) {
+                    build(cache);
                 }
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
-            return List.of("-XX:AOTCache=" + archive);
+            return List.of("-XX:AOTCache=" + cache);
         }
 
-        private static boolean isOfThisBuild(Path archive) throws IOException {
-            if (!Files.exists(archive)) {
+        private static boolean isUpToDate(Path cache) throws IOException {
+            if (!Files.exists(cache)) {
                 return false;
             }
             for (Path jar : NightjarProcess.classPath()) {
-                if (Files.getLastModifiedTime(jar).compareTo(Files.getLastModifiedTime(archive)) > 0) {
+                if (Files.getLastModifiedTime(jar).compareTo(Files.getLastModifiedTime(cache)) > 0) {
                     return false;
                 }
             }
             return true;
         }
 
-        /** Classes alone, as the start script has them recorded. */
-        private static List<String> recording(Path archive) {
-            return List.of("-XX:AOTCacheOutput=" + archive, "-XX:+UnlockDiagnosticVMOptions", "-XX:-AOTRecordTraining");
+        /** Returns the JVM options that record classes but no method profiles, as the start script does. */
+        private static List<String> recordingOptions(Path cache) {
+            return List.of("-XX:AOTCacheOutput=" + cache, "-XX:+UnlockDiagnosticVMOptions", "-XX:-AOTRecordTraining");
         }
 
-        /** A server that answers its first requests and is asked to end leaves the archive. */
-        private static void make(Path archive) throws IOException {
+        /** Builds the cache with a training run: a server handles a few requests and writes the cache on exit. */
+        private static void build(Path cache) throws IOException {
             Path directory = FreshServer.newDirectory();
-            Path made = directory.resolve("server.aot");
-            try (ServerUnderTest server = new NightjarProcess(directory, List.of(), recording(made))) {
+            Path output = directory.resolve("server.aot");
+            try (ServerUnderTest server = new NightjarProcess(directory, List.of(), recordingOptions(output))) {
                 server.start();
                 try (ApiClient api = new ApiClient(server.endpoint());
                         WatchCall watch = WatchCall.open(api)) {
@@ -225,7 +228,7 @@ public final class NightjarProcess extends ServerUnderTest {
                 }
                 var _ = server.terminate();
             }
-            Files.move(made, archive, StandardCopyOption.ATOMIC_MOVE);
+            Files.move(output, cache, StandardCopyOption.ATOMIC_MOVE);
             FreshServer.deleteTree(directory);
         }
     }

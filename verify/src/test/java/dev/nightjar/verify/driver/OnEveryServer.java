@@ -16,16 +16,16 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.ArgumentsSource;
 import org.junit.jupiter.params.support.ParameterDeclarations;
 
-/** The class's tests run once for every selected kind of server; its constructor takes the {@link ServerKind}. */
+/** Runs a test class once per selected {@link ServerKind}, which is passed to its constructor. */
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)
 @ParameterizedClass(name = "{0}", allowZeroInvocations = true)
-@ArgumentsSource(OnEveryServer.Kinds.class)
+@ArgumentsSource(OnEveryServer.Provider.class)
 public @interface OnEveryServer {
     Members value() default Members.ANY;
 
-    /** Those that the annotation and the build ask for. */
-    class Kinds extends AnnotationBasedArgumentsProvider<OnEveryServer> {
+    /** Provides the kinds selected by the annotation and the build. */
+    class Provider extends AnnotationBasedArgumentsProvider<OnEveryServer> {
         @Override
         protected Stream<? extends Arguments> provideArguments(
                 ParameterDeclarations parameters, ExtensionContext context, OnEveryServer annotation) {

@@ -29,157 +29,154 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
 /**
- * The lines between the members of a cluster, for tests that cut them, each way on its own. What is said on a line that
- * is cut waits in it, as in a network that sends again what was lost, and arrives when the line is whole. Two threads
- * for each connection; its methods are for any thread.
+ * TCP proxies between cluster members that can cut or delay each direction separately. Data sent over a cut link is
+ * buffered and delivered after healing, as TCP retransmission would do. Thread-safe.
  *
  * <pre>
- * m0 --> port for m2 --> m2        everybody reaches m2 through the same port:
- * m1 --> port for m2 --> m2        whose process has dialled tells who speaks
+ * m0 --> proxy for m2 --> m2       All peers reach m2 through one port. The sender is
+ * m1 --> proxy for m2 --> m2       identified by the process that owns the client socket.
  * </pre>
  */
 public final class PeerLines implements AutoCloseable {
     /** Beyond this the sender sees backpressure. */
     private static final int MAX_CHUNKS_IN_FLIGHT = 256;
 
-    private final List<ServerSocket> ports = new ArrayList<>();
+    private final List<ServerSocket> listeners = new ArrayList<>();
     private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
 
     private final List<ServerUnderTest> members = new CopyOnWriteArrayList<>();
 
     /**
-     * Replaced under the lock of this, where those wait who speak on a line that is cut; read by all others without.
+     * Copy-on-write. Replaced under this object's monitor, on which senders over a cut link wait; read without locking.
      */
-    private volatile Set<Way> cut = Set.of();
+    private volatile Set<Direction> cut = Set.of();
 
-    private final Map<Way, Duration> delays = new ConcurrentHashMap<>();
+    private final Map<Direction, Duration> delays = new ConcurrentHashMap<>();
 
-    private record Way(int from, int to) {}
+    private record Direction(int from, int to) {}
 
     PeerLines() {}
 
     /** Returns whether connections can be attributed to processes on this machine. */
     static boolean isSupported() {
-        return ProcessSockets.areKnown();
+        return ProcessSockets.isAvailable();
     }
 
-    /** Opens the port through which the others reach a member that listens at {@code peerPort}; returns its number. */
-    synchronized int lead(int member, int peerPort) {
+    /** Opens a proxy to a member that listens on {@code peerPort} and returns the proxy's port. */
+    synchronized int openProxy(int member, int peerPort) {
         try {
             ServerSocket port = new ServerSocket(Ports.free(), 50, InetAddress.getLoopbackAddress());
-            ports.add(port);
-            Thread.ofVirtual().name("lines to " + member).start(() -> accept(port, member, peerPort));
+            listeners.add(port);
+            Thread.ofVirtual().name("peer-link-" + member).start(() -> accept(port, member, peerPort));
             return port.getLocalPort();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    /** Makes the next member known, in the order of their numbers. */
+    /** Registers a member. Must be called in index order. */
     void add(ServerUnderTest member) {
         members.add(member);
     }
 
-    /** From now on nothing that one member says reaches the other. */
+    /** Blocks all traffic from one member to another until {@link #heal}. */
     public synchronized void cut(int from, int to) {
-        Set<Way> more = new HashSet<>(cut);
-        more.add(new Way(from, to));
-        cut = more;
+        Set<Direction> updated = new HashSet<>(cut);
+        updated.add(new Direction(from, to));
+        cut = updated;
     }
 
     /** Delays what one member sends to another, without limiting the bandwidth. */
     public void delay(int from, int to, Duration delay) {
-        delays.put(new Way(from, to), delay);
+        delays.put(new Direction(from, to), delay);
     }
 
-    /** Makes all lines whole and fast. */
+    /** Removes all cuts and delays. */
     public synchronized void heal() {
         delays.clear();
         cut = Set.of();
         notifyAll();
     }
 
-    private boolean isCut(Way way) {
-        return cut.contains(way);
+    private boolean isCut(Direction direction) {
+        return cut.contains(direction);
     }
 
-    private void awaitWhole(Way way) {
-        if (isCut(way)) {
-            awaitHealing(way);
+    private void awaitUncut(Direction direction) {
+        if (isCut(direction)) {
+            awaitHealing(direction);
         }
     }
 
-    private synchronized void awaitHealing(Way way) {
+    private synchronized void awaitHealing(Direction direction) {
         try {
-            while (isCut(way)) {
+            while (isCut(direction)) {
                 wait();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new IllegalStateException("nobody interrupts a line", e);
+            throw new IllegalStateException("peer link thread interrupted", e);
         }
     }
 
     private void accept(ServerSocket port, int to, int peerPort) {
         try {
             while (true) {
-                Socket caller = port.accept();
-                sockets.add(caller);
-                Thread.ofVirtual().start(() -> connect(caller, to, peerPort));
+                Socket client = port.accept();
+                sockets.add(client);
+                Thread.ofVirtual().start(() -> connect(client, to, peerPort));
             }
         } catch (IOException e) {
-            // The port is closed, and with it the cluster.
+            // The listener was closed with the cluster.
         }
     }
 
-    /**
-     * A connection needs both ways to begin. Where one is cut, the caller hears nothing, and then that it was in vain.
-     */
-    private void connect(Socket caller, int to, int peerPort) {
-        int from = memberAt(caller);
-        Way there = new Way(from, to);
-        Way back = new Way(to, from);
-        if (from < 0 || isCut(there) || isCut(back)) {
-            awaitWhole(there);
-            awaitWhole(back);
-            reset(caller);
+    /** A TCP handshake needs both directions. If either is cut, the connection stalls and is reset after healing. */
+    private void connect(Socket client, int to, int peerPort) {
+        int from = senderOf(client);
+        Direction forward = new Direction(from, to);
+        Direction backward = new Direction(to, from);
+        if (from < 0 || isCut(forward) || isCut(backward)) {
+            awaitUncut(forward);
+            awaitUncut(backward);
+            reset(client);
             return;
         }
-        try (caller;
-                Socket called = new Socket(InetAddress.getLoopbackAddress(), peerPort)) {
-            sockets.add(called);
-            caller.setTcpNoDelay(true);
-            called.setTcpNoDelay(true);
-            Thread answers = Thread.ofVirtual().start(() -> handOn(called, caller, back));
-            handOn(caller, called, there);
-            answers.join();
-            sockets.remove(called);
+        try (client;
+                Socket server = new Socket(InetAddress.getLoopbackAddress(), peerPort)) {
+            sockets.add(server);
+            client.setTcpNoDelay(true);
+            server.setTcpNoDelay(true);
+            Thread backwardCopier = Thread.ofVirtual().start(() -> copy(server, client, backward));
+            copy(client, server, forward);
+            backwardCopier.join();
+            sockets.remove(server);
         } catch (IOException e) {
-            reset(caller); // nobody is there
+            reset(client); // the member is not listening
         } catch (InterruptedException e) {
-            throw new IllegalStateException("nobody interrupts a line", e);
+            throw new IllegalStateException("peer link thread interrupted", e);
         }
-        sockets.remove(caller);
+        sockets.remove(client);
     }
 
-    /** The member whose process has dialled, or -1 if it is gone already. */
-    private int memberAt(Socket caller) {
+    /** Returns the index of the member that opened the connection, or -1 if its process has exited. */
+    private int senderOf(Socket client) {
         try {
-            String socket = ProcessSockets.dialler(caller).orElse("");
+            String socket = ProcessSockets.clientSocketName(client).orElse("");
             for (int i = 0; i < members.size(); i++) {
                 if (members.get(i).isAlive()
-                        && ProcessSockets.holds(members.get(i).pid(), socket)) {
+                        && ProcessSockets.isOwnedBy(members.get(i).pid(), socket)) {
                     return i;
                 }
             }
         } catch (IOException e) {
-            // The process has ended in this moment.
+            // The process has just exited.
         }
         return -1;
     }
 
     /** Copies one direction of a connection, including its end or its reset. */
-    private void handOn(Socket from, Socket to, Way way) {
+    private void copy(Socket from, Socket to, Direction direction) {
         byte[] buffer = new byte[64 << 10];
         Semaphore chunksInFlight = new Semaphore(MAX_CHUNKS_IN_FLIGHT);
         try (ExecutorService writer =
@@ -189,12 +186,13 @@ public final class PeerLines implements AutoCloseable {
                 for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
                     byte[] chunk = Arrays.copyOf(buffer, count);
                     chunksInFlight.acquireUninterruptibly();
-                    writer.execute(delivery(way, to, () -> to.getOutputStream().write(chunk)));
+                    writer.execute(
+                            delivery(direction, to, () -> to.getOutputStream().write(chunk)));
                     writer.execute(chunksInFlight::release);
                 }
-                writer.execute(delivery(way, to, to::shutdownOutput));
+                writer.execute(delivery(direction, to, to::shutdownOutput));
             } catch (IOException e) {
-                writer.execute(delivery(way, to, () -> reset(to)));
+                writer.execute(delivery(direction, to, () -> reset(to)));
             }
         }
     }
@@ -204,15 +202,17 @@ public final class PeerLines implements AutoCloseable {
         void run() throws IOException;
     }
 
-    /** A task that runs a write once the delay has passed, counted from now, and the line is whole. */
-    private Runnable delivery(Way way, Socket to, Write write) {
-        long dueNanos =
-                System.nanoTime() + delays.getOrDefault(way, Duration.ZERO).toNanos();
+    /**
+     * Returns a task that runs the write once the link's delay, counted from now, has elapsed and the link is not cut.
+     */
+    private Runnable delivery(Direction direction, Socket to, Write write) {
+        long dueNanos = System.nanoTime()
+                + delays.getOrDefault(direction, Duration.ZERO).toNanos();
         return () -> {
             while (dueNanos - System.nanoTime() > 0) {
                 LockSupport.parkNanos(dueNanos - System.nanoTime());
             }
-            awaitWhole(way);
+            awaitUncut(direction);
             try {
                 write.run();
             } catch (IOException e) {
@@ -226,14 +226,14 @@ public final class PeerLines implements AutoCloseable {
             socket.setSoLinger(true, 0);
             socket.close();
         } catch (IOException e) {
-            // It is closed already.
+            // Already closed.
         }
     }
 
     @Override
     public void close() {
         synchronized (this) {
-            for (ServerSocket port : ports) {
+            for (ServerSocket port : listeners) {
                 try {
                     port.close();
                 } catch (IOException e) {
@@ -245,14 +245,12 @@ public final class PeerLines implements AutoCloseable {
         heal();
     }
 
-    /**
-     * Which process is at the other end of a connection on this machine. Linux only, by its {@code /proc}. Stateless.
-     */
+    /** Finds the process at the other end of a loopback connection. Linux only: reads {@code /proc}. */
     private static final class ProcessSockets {
-        /** The same for IPv4 and for IPv6, which Java uses for both. */
+        /** Both tables have the same format. Java uses IPv6 sockets for IPv4 connections too. */
         private static final List<Path> TABLES = List.of(Path.of("/proc/net/tcp"), Path.of("/proc/net/tcp6"));
 
-        /** Columns of a table. */
+        /** Column indexes in the tables. */
         private static final int LOCAL = 1;
 
         private static final int REMOTE = 2;
@@ -260,17 +258,17 @@ public final class PeerLines implements AutoCloseable {
 
         private ProcessSockets() {}
 
-        static boolean areKnown() {
+        static boolean isAvailable() {
             return Files.isReadable(TABLES.getFirst());
         }
 
-        /** The name of the socket from which an accepted connection was dialled; nothing if it is closed already. */
-        static Optional<String> dialler(Socket accepted) throws IOException {
+        /** Returns the {@code socket:[inode]} name of the client end of a connection; empty if it is already closed. */
+        static Optional<String> clientSocketName(Socket accepted) throws IOException {
             String local = port(accepted.getPort());
             String remote = port(accepted.getLocalPort());
             for (Path table : TABLES) {
                 for (String line : Files.readAllLines(table)) {
-                    if (line.contains(local) && line.contains(remote)) { // few of many are worth a closer look
+                    if (line.contains(local) && line.contains(remote)) { // cheap filter before splitting
                         String[] columns = line.strip().split(" +", -1);
                         if (columns[LOCAL].endsWith(local) && columns[REMOTE].endsWith(remote)) {
                             return Optional.of("socket:[" + columns[INODE] + "]");
@@ -285,8 +283,8 @@ public final class PeerLines implements AutoCloseable {
             return ":%04X".formatted(number);
         }
 
-        /** Whether a process has a socket. */
-        static boolean holds(long pid, String socket) throws IOException {
+        /** Returns whether the process has the socket open. */
+        static boolean isOwnedBy(long pid, String socket) throws IOException {
             try (Stream<Path> open = Files.list(Path.of("/proc/" + pid + "/fd"))) {
                 return open.anyMatch(file -> isLinkTo(file, socket));
             }
@@ -296,7 +294,7 @@ public final class PeerLines implements AutoCloseable {
             try {
                 return Files.readSymbolicLink(file).toString().equals(target);
             } catch (IOException e) {
-                return false; // closed meanwhile
+                return false; // closed concurrently
             }
         }
     }

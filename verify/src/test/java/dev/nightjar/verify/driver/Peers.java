@@ -10,8 +10,9 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * The programs of the etcd project, built from the pinned module {@code verify/clients/peers} unless the system
- * property {@value #ETCD_PROPERTY} names an etcd (its companions then lie beside it). Any thread.
+ * Locates the etcd, etcdctl and etcdutl binaries. They are built from the pinned Go module
+ * {@code verify/clients/peers}, unless the system property {@value #ETCD_PROPERTY} points to an etcd binary with the
+ * other two next to it. Thread-safe.
  */
 public final class Peers {
     /** System property: path of an etcd to use instead of building one. */
@@ -20,32 +21,34 @@ public final class Peers {
     private Peers() {}
 
     public static Path etcd() {
-        String given = System.getProperty(ETCD_PROPERTY, "");
-        return given.isEmpty() ? built("etcd", "go.etcd.io/etcd/server/v3") : existing(Path.of(given));
+        String configured = System.getProperty(ETCD_PROPERTY, "");
+        return configured.isEmpty()
+                ? build("etcd", "go.etcd.io/etcd/server/v3")
+                : requireExecutable(Path.of(configured));
     }
 
     public static Path etcdctl() {
-        String given = System.getProperty(ETCD_PROPERTY, "");
-        return given.isEmpty()
-                ? built("etcdctl", "go.etcd.io/etcd/etcdctl/v3")
-                : existing(Path.of(given).resolveSibling("etcdctl"));
+        String configured = System.getProperty(ETCD_PROPERTY, "");
+        return configured.isEmpty()
+                ? build("etcdctl", "go.etcd.io/etcd/etcdctl/v3")
+                : requireExecutable(Path.of(configured).resolveSibling("etcdctl"));
     }
 
     public static Path etcdutl() {
-        String given = System.getProperty(ETCD_PROPERTY, "");
-        return given.isEmpty()
-                ? built("etcdutl", "go.etcd.io/etcd/etcdutl/v3")
-                : existing(Path.of(given).resolveSibling("etcdutl"));
+        String configured = System.getProperty(ETCD_PROPERTY, "");
+        return configured.isEmpty()
+                ? build("etcdutl", "go.etcd.io/etcd/etcdutl/v3")
+                : requireExecutable(Path.of(configured).resolveSibling("etcdutl"));
     }
 
-    private static Path existing(Path program) {
+    private static Path requireExecutable(Path program) {
         if (!Files.isExecutable(program)) {
-            throw new AssertionError(ETCD_PROPERTY + ": no program at " + program);
+            throw new AssertionError(ETCD_PROPERTY + ": no executable at " + program);
         }
         return program.toAbsolutePath();
     }
 
-    private static Path built(String name, String goPackage) {
+    private static Path build(String name, String goPackage) {
         Path module = ToolCache.clients().resolve("peers");
         List<Path> inputs = List.of(module.resolve("go.mod"), module.resolve("go.sum"));
         return ToolCache.get(

@@ -11,29 +11,28 @@ import java.net.ServerSocket;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** Finds ports that a server can listen on, and on again after a restart; any thread. */
+/** Allocates ports that stay available across a server restart. Thread-safe. */
 public final class Ports {
-    // Below the range that systems give to outgoing connections: while a server is down, a client that keeps dialling
-    // its port could be given that very port as its own and connect to itself.
-    // Each test JVM has a range of its own, which is also below that of the test kit.
-    private static final int RANGE = 5_000;
-    private static final int LOWEST = RANGE * Integer.getInteger("nightjar.verify.fork", 1);
-    private static final int TRIES = 200;
+    // Stays below the ephemeral range: while a server is down, a reconnecting client could be assigned the server's
+    // port and connect to itself. Each test JVM has its own range, which is also below that of the test kit.
+    private static final int RANGE_SIZE = 5_000;
+    private static final int MIN_PORT = RANGE_SIZE * Integer.getInteger("nightjar.verify.fork", 1);
+    private static final int MAX_ATTEMPTS = 200;
 
     private static final AtomicInteger NEXT =
-            new AtomicInteger(ThreadLocalRandom.current().nextInt(RANGE));
+            new AtomicInteger(ThreadLocalRandom.current().nextInt(RANGE_SIZE));
 
     private Ports() {}
 
-    /** A loopback port that nobody listens on now and that is not among the last thousands returned. */
+    /** Returns a loopback port that is currently free and was not returned recently. */
     public static int free() {
-        for (int i = 0; i < TRIES; i++) {
-            int port = LOWEST + NEXT.getAndIncrement() % RANGE;
+        for (int i = 0; i < MAX_ATTEMPTS; i++) {
+            int port = MIN_PORT + NEXT.getAndIncrement() % RANGE_SIZE;
             if (isFree(port)) {
                 return port;
             }
         }
-        throw new AssertionError("no free port found in " + TRIES + " tries");
+        throw new AssertionError("no free port found in " + MAX_ATTEMPTS + " tries");
     }
 
     private static boolean isFree(int port) {

@@ -21,17 +21,16 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The lines that one process prints, kept for tests to wait on and copied to a file. Its own reader thread writes; any
- * thread waits and reads.
+ * Captures the output of a process in memory, where tests can wait for lines, and appends it to a file. Thread-safe.
  */
 public final class ProcessOutput {
-    /** Lines kept in memory: a test looks for what was said lately, the file has the rest. */
-    static final int KEPT_LINES = 5_000;
+    /** Tests search only recent output; the file has all of it. */
+    static final int MAX_RETAINED_LINES = 5_000;
 
     private static final int TAIL_LINES = 25;
 
     private final Process process;
-    /** Guards {@link #lines}, {@link #ended} and {@link #failure}; held for one line. */
+    /** Guards {@link #lines}, {@link #ended} and {@link #failure}. */
     private final ReentrantLock lock = new ReentrantLock();
 
     private final Condition changed = lock.newCondition();
@@ -39,10 +38,10 @@ public final class ProcessOutput {
     private boolean ended;
     private @Nullable IOException failure;
 
-    /** Begins to read what {@code process} prints; its standard error must go to its standard output. */
+    /** Starts reading the output of {@code process}, whose standard error must be redirected to its standard output. */
     public ProcessOutput(Process process, Path file) {
         this.process = process;
-        Thread.ofVirtual().name("output of " + process.pid()).start(() -> read(file));
+        Thread.ofVirtual().name("process-output-" + process.pid()).start(() -> read(file));
     }
 
     private void read(Path file) {
@@ -63,7 +62,7 @@ public final class ProcessOutput {
     private void add(String line) {
         lock.lock();
         try {
-            if (lines.size() == KEPT_LINES) {
+            if (lines.size() == MAX_RETAINED_LINES) {
                 lines.removeFirst();
             }
             lines.addLast(line);
@@ -84,11 +83,9 @@ public final class ProcessOutput {
         }
     }
 
-    /**
-     * Waits for a line that contains {@code text} and returns it; fails if the process ends first or the limit passes.
-     */
-    public String await(String text, Duration limit) {
-        long left = limit.toNanos();
+    /** Waits for a line that contains {@code text} and returns it. Fails on timeout or if the process exits first. */
+    public String await(String text, Duration timeout) {
+        long remainingNanos = timeout.toNanos();
         lock.lock();
         try {
             while (true) {
@@ -99,12 +96,12 @@ public final class ProcessOutput {
                 }
                 if (ended) {
                     throw new AssertionError(
-                            "the process ended without printing \"" + text + "\":\n" + tail(), failure);
+                            "the process exited without printing \"" + text + "\":\n" + tail(), failure);
                 }
-                if (left <= 0) {
-                    throw new AssertionError("no line with \"" + text + "\" within " + limit + ":\n" + tail());
+                if (remainingNanos <= 0) {
+                    throw new AssertionError("no line with \"" + text + "\" within " + timeout + ":\n" + tail());
                 }
-                left = changed.awaitNanos(left);
+                remainingNanos = changed.awaitNanos(remainingNanos);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -114,16 +111,19 @@ public final class ProcessOutput {
         }
     }
 
-    /** Waits until so many lines have been printed since the start, at most {@value #KEPT_LINES}, and returns all. */
-    public List<String> awaitLines(int count, Duration limit) {
-        long left = limit.toNanos();
+    /**
+     * Waits until {@code count} lines, at most {@value #MAX_RETAINED_LINES}, have been printed and returns all retained
+     * lines.
+     */
+    public List<String> awaitLines(int count, Duration timeout) {
+        long remainingNanos = timeout.toNanos();
         lock.lock();
         try {
             while (lines.size() < count) {
-                if (ended || left <= 0) {
+                if (ended || remainingNanos <= 0) {
                     throw new AssertionError("fewer than " + count + " lines:\n" + tail(), failure);
                 }
-                left = changed.awaitNanos(left);
+                remainingNanos = changed.awaitNanos(remainingNanos);
             }
             return List.copyOf(lines);
         } catch (InterruptedException e) {
@@ -134,7 +134,7 @@ public final class ProcessOutput {
         }
     }
 
-    /** Waits until so many lines have been printed, or one that contains {@code text}, or the process has ended. */
+    /** Waits until {@code count} lines have been printed, a line contains {@code text}, or the process has exited. */
     public void awaitLinesOr(String text, int count) {
         lock.lock();
         try {
@@ -149,20 +149,20 @@ public final class ProcessOutput {
         }
     }
 
-    /** Waits until everything that the ended process printed has been read. */
+    /** Waits until all output of the exited process has been read. */
     void awaitEnd() throws InterruptedException {
         lock.lock();
         try {
-            long left = TimeUnit.SECONDS.toNanos(60);
-            while (!ended && left > 0) {
-                left = changed.awaitNanos(left);
+            long remainingNanos = TimeUnit.SECONDS.toNanos(60);
+            while (!ended && remainingNanos > 0) {
+                remainingNanos = changed.awaitNanos(remainingNanos);
             }
         } finally {
             lock.unlock();
         }
     }
 
-    /** The newest {@value #KEPT_LINES} lines. */
+    /** Returns the last {@value #MAX_RETAINED_LINES} lines. */
     public List<String> lines() {
         lock.lock();
         try {
@@ -172,7 +172,7 @@ public final class ProcessOutput {
         }
     }
 
-    /** The last few lines, for the message of a failure. */
+    /** Returns the last few lines, for failure messages. */
     public String tail() {
         List<String> all = lines();
         return String.join("\n", all.subList(Math.max(0, all.size() - TAIL_LINES), all.size()));

@@ -14,15 +14,12 @@ import java.net.Socket;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/**
- * The line between clients and a server, for tests that cut it: hands on what either side says, until it falls silent
- * or is torn. Two threads for each connection; its methods are for any thread.
- */
+/** A TCP relay between clients and a server that can drop all traffic or reset all connections. Thread-safe. */
 public final class Relay implements AutoCloseable {
     private final ServerSocket listener;
     private final int serverPort;
     private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
-    private volatile boolean silent;
+    private volatile boolean dropping;
 
     public Relay(ServerUnderTest server) {
         serverPort = server.clientPort();
@@ -35,17 +32,17 @@ public final class Relay implements AutoCloseable {
         Thread.ofVirtual().name("relay").start(this::accept);
     }
 
-    /** What clients dial. */
+    /** Returns the {@code host:port} that clients connect to. */
     public String endpoint() {
         return "127.0.0.1:" + listener.getLocalPort();
     }
 
-    /** From now on nothing gets through, and neither side is told: as if the other had lost its power. */
+    /** Silently drops all further traffic. To each side, the other appears to have lost power. */
     public void fallSilent() {
-        silent = true;
+        dropping = true;
     }
 
-    /** Resets all connections, to both sides. */
+    /** Resets all connections on both sides. */
     public void tear() {
         sockets.forEach(Relay::reset);
     }
@@ -57,26 +54,26 @@ public final class Relay implements AutoCloseable {
                 Socket server = new Socket(InetAddress.getLoopbackAddress(), serverPort);
                 sockets.add(client);
                 sockets.add(server);
-                Thread.ofVirtual().start(() -> handOn(client, server));
-                Thread.ofVirtual().start(() -> handOn(server, client));
+                Thread.ofVirtual().start(() -> copy(client, server));
+                Thread.ofVirtual().start(() -> copy(server, client));
             }
         } catch (IOException e) {
-            tear(); // closed, or there is no server: clients see that nobody is there
+            tear(); // the relay is closed or the server is down
         }
     }
 
-    /** Hands on what comes from one side; its end is the end of the other, unless the line is silent. */
-    private void handOn(Socket from, Socket to) {
+    /** Copies one direction of a connection. When it ends, resets the other side unless traffic is being dropped. */
+    private void copy(Socket from, Socket to) {
         byte[] bytes = new byte[64 << 10];
         try {
             InputStream in = from.getInputStream();
-            for (int count = in.read(bytes); count >= 0 && !silent; count = in.read(bytes)) {
+            for (int count = in.read(bytes); count >= 0 && !dropping; count = in.read(bytes)) {
                 to.getOutputStream().write(bytes, 0, count);
             }
         } catch (IOException e) {
-            // One of the two is gone, which is what the other is told below.
+            // One side has closed; the other is reset below.
         }
-        if (!silent) {
+        if (!dropping) {
             reset(to);
         }
     }
@@ -86,7 +83,7 @@ public final class Relay implements AutoCloseable {
             socket.setSoLinger(true, 0);
             socket.close();
         } catch (IOException e) {
-            // It is closed already.
+            // Already closed.
         }
     }
 

@@ -14,10 +14,10 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** One stream of renewals, read answer by answer. Used by one thread. */
+/** A LeaseKeepAlive stream with blocking reads. Not thread-safe. */
 public final class RenewalCall implements AutoCloseable {
     private sealed interface Signal {
-        record Answer(LeaseKeepAliveResponse response) implements Signal {}
+        record Response(LeaseKeepAliveResponse response) implements Signal {}
 
         record End(Status status) implements Signal {}
     }
@@ -26,7 +26,7 @@ public final class RenewalCall implements AutoCloseable {
     private final ClientCallStreamObserver<LeaseKeepAliveRequest> requests;
 
     private RenewalCall(ApiClient api) {
-        requests = (ClientCallStreamObserver<LeaseKeepAliveRequest>) api.renewals()
+        requests = (ClientCallStreamObserver<LeaseKeepAliveRequest>) api.keepAliveStub()
                 .leaseKeepAlive(new ClientResponseObserver<LeaseKeepAliveRequest, LeaseKeepAliveResponse>() {
                     @Override
                     public void beforeStart(ClientCallStreamObserver<LeaseKeepAliveRequest> stream) {
@@ -35,7 +35,7 @@ public final class RenewalCall implements AutoCloseable {
 
                     @Override
                     public void onNext(LeaseKeepAliveResponse response) {
-                        signals.add(new Signal.Answer(response));
+                        signals.add(new Signal.Response(response));
                     }
 
                     @Override
@@ -54,38 +54,38 @@ public final class RenewalCall implements AutoCloseable {
         return new RenewalCall(api);
     }
 
-    /** Asks for a renewal and does not wait. */
+    /** Sends a keep-alive request without waiting for the response. */
     public void send(long lease) {
         requests.onNext(LeaseKeepAliveRequest.newBuilder().setID(lease).build());
     }
 
     /**
-     * The next answer; fails if none comes.
+     * Returns the next response; fails on timeout.
      *
      * @throws io.grpc.StatusRuntimeException if the call ends
      */
     public LeaseKeepAliveResponse next() {
         return switch (take()) {
-            case Signal.Answer(LeaseKeepAliveResponse response) -> response;
+            case Signal.Response(LeaseKeepAliveResponse response) -> response;
             case Signal.End(Status status) -> throw status.asRuntimeException();
         };
     }
 
-    /** Renews a lease; returns its time to live in seconds, 0 if it is gone. */
+    /** Renews a lease and returns its TTL in seconds, or 0 if it does not exist. */
     public long renew(long lease) {
         send(lease);
         return next().getTTL();
     }
 
-    /** Says that no more requests will come. */
+    /** Half-closes the call. */
     public void halfClose() {
         requests.onCompleted();
     }
 
-    /** The status that the call ends with; fails on any further answer. */
+    /** Waits for the call to end and returns its status; fails if a response arrives first. */
     public Status end() {
         return switch (take()) {
-            case Signal.Answer(LeaseKeepAliveResponse response) ->
+            case Signal.Response(LeaseKeepAliveResponse response) ->
                 throw new AssertionError("expected the end of the call, got: " + response);
             case Signal.End(Status status) -> status;
         };
@@ -95,12 +95,12 @@ public final class RenewalCall implements AutoCloseable {
         try {
             @Nullable Signal signal = signals.poll(ApiClient.ANSWER_SECONDS, TimeUnit.SECONDS);
             if (signal == null) {
-                throw new AssertionError("no answer within " + ApiClient.ANSWER_SECONDS + " s");
+                throw new AssertionError("no response within " + ApiClient.ANSWER_SECONDS + " s");
             }
             return signal;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new AssertionError("interrupted while waiting for an answer", e);
+            throw new AssertionError("interrupted while waiting for a response", e);
         }
     }
 

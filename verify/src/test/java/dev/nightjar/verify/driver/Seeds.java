@@ -8,25 +8,25 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.random.RandomGenerator;
 import java.util.random.RandomGeneratorFactory;
 
-/** Seeds of random tests; any thread. */
+/** Seeds for randomized tests. Thread-safe. */
 public final class Seeds {
-    /** System property: the seed to use instead of a new one. */
+    /** System property: a fixed seed, to reproduce a failure. */
     public static final String PROPERTY = "nightjar.seed";
 
     private Seeds() {}
 
-    /** The seed of this run: the one given, or a new one. */
+    /** Returns the seed from {@value #PROPERTY}, or a random one. */
     public static long seed() {
-        Long given = Long.getLong(PROPERTY);
-        return given != null ? given : ThreadLocalRandom.current().nextLong(1_000_000_000L);
+        Long configured = Long.getLong(PROPERTY);
+        return configured != null ? configured : ThreadLocalRandom.current().nextLong(1_000_000_000L);
     }
 
-    /** The generator number {@code stream} of a seed: the same two numbers give the same sequence. */
+    /** Returns a generator whose sequence is determined by {@code seed} and {@code stream}. */
     public static RandomGenerator generator(long seed, long stream) {
         return RandomGeneratorFactory.of("L64X128MixRandom").create(seed * 1_000_003L + stream);
     }
 
-    /** Words for the message of a failure: how to run the same again. */
+    /** Returns the command that reruns a test with this seed, for failure messages. */
     public static String replay(Class<?> test, long seed) {
         return "replay: JAVA_HOME=$(bash config/find-jdk) ./mvnw -pl verify -am test -Dsurefire.failIfNoSpecifiedTests=false -Dtest=%s -D%s=%d"
                 .formatted(test.getSimpleName(), PROPERTY, seed);

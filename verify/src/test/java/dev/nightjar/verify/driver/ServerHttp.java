@@ -12,13 +12,13 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
 
-/** Plain HTTP requests to the client port of a server; any thread. */
+/** Sends plain HTTP requests to the client port of a server. Thread-safe. */
 public final class ServerHttp {
-    private static final Duration LIMIT = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private static final HttpClient CLIENT = HttpClient.newBuilder()
             .version(HttpClient.Version.HTTP_1_1)
-            .connectTimeout(LIMIT)
+            .connectTimeout(TIMEOUT)
             .build();
 
     private ServerHttp() {}
@@ -27,12 +27,12 @@ public final class ServerHttp {
         return send(server.endpoint(), "GET", path, "");
     }
 
-    /** @param headers names and values in turn */
+    /** @param headers alternating names and values */
     public static HttpResponse<String> send(
             String endpoint, String method, String path, String body, String... headers) {
         HttpRequest.Builder request = HttpRequest.newBuilder(URI.create("http://" + endpoint + path))
                 .method(method, HttpRequest.BodyPublishers.ofString(body))
-                .timeout(LIMIT);
+                .timeout(TIMEOUT);
         if (headers.length > 0) {
             request.headers(headers);
         }
@@ -46,7 +46,7 @@ public final class ServerHttp {
         }
     }
 
-    /** The value of a metric without labels. */
+    /** Returns the value of a series; {@code name} includes its labels, if any. */
     public static double metric(ServerUnderTest server, String name) {
         return get(server, "/metrics")
                 .body()

@@ -10,23 +10,23 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** The servers that a scenario can run on; stateless, any thread. */
+/** The server implementations and topologies that a test can run on. */
 public enum ServerKind {
-    /** The server of this project, from the classes of this build. */
+    /** A single Nightjar member, from the classes of this build. */
     NIGHTJAR,
-    /** One of three of these that does not lead: it answers with the help of the others, or by their leave. */
+    /** A follower in a three-member Nightjar cluster, which exercises forwarding and ReadIndex. */
     CLUSTER,
-    /** The same with TLS between the members. */
+    /** Like {@link #CLUSTER}, with peer TLS. */
     SECURE_CLUSTER,
-    /** A real etcd: it proves the scenario, not the server. */
+    /** A single etcd member. Running on it validates the test itself. */
     ETCD,
-    /** One of three of these that does not lead. */
+    /** A follower in a three-member etcd cluster. */
     ETCD_CLUSTER;
 
     /** System property: absent or {@code false} = Nightjar, {@code true} = Nightjar and etcd, {@code only} = etcd. */
     public static final String PEER_PROPERTY = "nightjar.verify.peer";
 
-    /** System property: the names of kinds, with commas between; scenarios run on all of these that make sense. */
+    /** System property: comma-separated kinds. Each test runs on those that it supports. */
     public static final String KINDS_PROPERTY = "nightjar.verify.kinds";
 
     public boolean isEtcd() {
@@ -37,19 +37,19 @@ public enum ServerKind {
         return !isEtcd();
     }
 
-    /** The guarantees that watches have on this kind of server. */
+    /** Returns the watch guarantees that hold on this kind of server. */
     public WatchChecks watchChecks() {
         return isEtcd() ? WatchChecks.ETCD : WatchChecks.ALL;
     }
 
-    /** Whether this is one of three members, and no leader. */
+    /** Returns whether the server is a follower in a three-member cluster. */
     public boolean isCluster() {
         return this != NIGHTJAR && this != ETCD;
     }
 
     /**
-     * A server, not yet started, whose files are all below {@code directory}; {@code flags} are added to the usual
-     * ones.
+     * Creates a server, not yet started, with its files under {@code directory} and {@code flags} added to the
+     * defaults.
      */
     public ServerUnderTest on(Path directory, List<String> flags) {
         return switch (this) {
@@ -73,28 +73,29 @@ public enum ServerKind {
                 .toList();
     }
 
-    /** The kinds of one member that scenarios run on in this build. */
+    /** Returns the single-member kinds selected for this build. */
     public static List<ServerKind> selected() {
         return selected(Members.ONE).toList();
     }
 
-    /** The kinds that scenarios run on in this build. */
-    public static Stream<ServerKind> selected(Members members) {
+    /** Returns the kinds selected for this build, restricted to the given cluster sizes. */
+    public static Stream<ServerKind> selected(Members clusterSize) {
         String named = System.getProperty(KINDS_PROPERTY, "");
         return named.isEmpty()
-                ? Stream.of(values()).filter(kind -> kind.isAskedFor() && members.usuallyInclude(kind))
+                ? Stream.of(values()).filter(kind -> kind.isEnabled() && clusterSize.includesByDefault(kind))
                 : Stream.of(named.split(",", -1))
                         .map(ServerKind::valueOf)
-                        .filter(kind -> !kind.isCluster() || members != Members.ONE);
+                        .filter(kind -> !kind.isCluster() || clusterSize != Members.ONE);
     }
 
-    private boolean isAskedFor() {
+    private boolean isEnabled() {
         String peer = System.getProperty(PEER_PROPERTY, "false");
         return switch (peer) {
             case "false" -> isNightjar();
             case "true" -> true;
             case "only" -> isEtcd();
-            default -> throw new IllegalArgumentException(PEER_PROPERTY + " is false, true or only, not " + peer);
+            default ->
+                throw new IllegalArgumentException(PEER_PROPERTY + " must be false, true or only, but is " + peer);
         };
     }
 }

@@ -19,19 +19,19 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member as a process of its own: started on a data directory and two free ports, killed, terminated, and started
- * again on the same ones. It is the only one unless its {@link ServerKind} says otherwise. Owned by the test's thread.
+ * A server process that can be stopped and restarted with the same data directory and ports. It is a single-member
+ * cluster unless its {@link ServerKind} is a follower. Not thread-safe.
  *
- * <p>Output of all its lives goes to {@code server.log} in its directory.
+ * <p>The output of all runs is appended to {@code server.log} in its directory.
  */
 public abstract class ServerUnderTest implements AutoCloseable {
-    /** The line that etcd prints when it serves; tools wait for it, so every server here has to print it. */
+    /** The line that etcd logs when it is ready. Tools wait for it, so Nightjar must log it too. */
     public static final String READY = "ready to serve client requests";
 
-    /** Longest start that is waited for: a cold JVM on a busy machine takes seconds, a hang takes for ever. */
+    /** Generous, because a cold JVM on a loaded machine starts slowly; it only has to detect hangs. */
     public static final Duration START_LIMIT = Duration.ofMinutes(2);
 
-    private static final Duration STOP_LIMIT = Duration.ofSeconds(60);
+    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(60);
 
     private final Path directory;
     private final List<String> flags;
@@ -43,15 +43,15 @@ public abstract class ServerUnderTest implements AutoCloseable {
     private boolean onTerminal;
     private @Nullable ProcessOutput output;
 
-    /** @param flags of the server; those that begin with -D or -X are for a JVM, if there is one */
+    /** @param flags server flags; those that start with -D or -X are JVM options and are ignored for etcd */
     protected ServerUnderTest(Path directory, List<String> flags) {
         this.directory = directory;
         this.dataDirectory = directory.resolve("data");
-        this.flags = flags.stream().filter(flag -> !isForJava(flag)).toList();
-        this.javaOptions = flags.stream().filter(ServerUnderTest::isForJava).toList();
+        this.flags = flags.stream().filter(flag -> !isJvmOption(flag)).toList();
+        this.javaOptions = flags.stream().filter(ServerUnderTest::isJvmOption).toList();
     }
 
-    private static boolean isForJava(String flag) {
+    private static boolean isJvmOption(String flag) {
         return flag.startsWith("-D") || flag.startsWith("-X");
     }
 
@@ -59,51 +59,51 @@ public abstract class ServerUnderTest implements AutoCloseable {
         return javaOptions;
     }
 
-    /** Replaces the options of the JVM for later starts. */
+    /** Replaces the JVM options for subsequent starts. */
     public void setJavaOptions(String... options) {
         javaOptions = List.of(options);
     }
 
-    /** The program and those of its arguments that come before the flags of etcd. */
+    /** Returns the executable and the arguments that precede the etcd flags. */
     protected abstract List<String> program();
 
-    /** Makes the process give back what it no longer needs, where a server needs to be asked. */
+    /** Makes the process release unused memory, if its runtime supports that. */
     public abstract void settleMemory();
 
-    /** Bytes of live objects, where a server can tell; after {@link #settleMemory}, without garbage. */
+    /** Returns the size of live heap objects, if available. Call {@link #settleMemory} first to exclude garbage. */
     public abstract OptionalLong liveHeapBytes();
 
-    /** Starts the process and waits until it says that it serves clients. */
+    /** Starts the process and waits until it is ready to serve clients. */
     public void start() {
         launch();
         output().await(READY, START_LIMIT);
     }
 
-    /** Like {@link #start}, but what the process prints goes to a terminal. */
+    /** Like {@link #start}, with output to a pseudo-terminal. */
     public void startOnTerminal() {
         launchOnTerminal();
         output().await(READY, START_LIMIT);
     }
 
-    /** Starts the process on a terminal and does not wait. */
+    /** Like {@link #launch}, with output to a pseudo-terminal. */
     public void launchOnTerminal() {
         String command = commandLine().stream()
-                .map(word -> "'" + word.replace("'", "'\\''") + "'")
+                .map(argument -> "'" + argument.replace("'", "'\\''") + "'")
                 .collect(Collectors.joining(" ", "exec ", ""));
         onTerminal = true;
         launch(List.of("script", "--quiet", "--return", "--command", command, "/dev/null"));
     }
 
-    /** Starts the process and does not wait. */
+    /** Starts the process without waiting. */
     public void launch() {
         onTerminal = false;
         launch(commandLine());
     }
 
-    /** The same with flags for this life alone. */
-    public void launchWith(String... more) {
+    /** Like {@link #launch}, with additional flags for this run only. */
+    public void launchWith(String... extraFlags) {
         onTerminal = false;
-        launch(Stream.concat(commandLine().stream(), Stream.of(more)).toList());
+        launch(Stream.concat(commandLine().stream(), Stream.of(extraFlags)).toList());
     }
 
     private void launch(List<String> command) {
@@ -117,7 +117,7 @@ public abstract class ServerUnderTest implements AutoCloseable {
             Map<String, String> environment = builder.environment();
             environment.keySet().removeIf(name -> name.startsWith("ETCD") || name.startsWith("NIGHTJAR"));
             if (!javaOptions.isEmpty()) {
-                // How a start script takes them.
+                // The start script reads JVM options from this variable.
                 environment.put("NIGHTJAR_JAVA_OPTS", String.join(" ", javaOptions));
             }
             Process started = builder.start();
@@ -146,7 +146,7 @@ public abstract class ServerUnderTest implements AutoCloseable {
         return command;
     }
 
-    /** Makes this server, before its start, want the port or the data directory of another one. */
+    /** Configures this server to use a port or the data directory of another. Call before starting it. */
     public void collideWith(ServerUnderTest other, Collision collision) {
         switch (collision) {
             case CLIENT_PORT -> clientPort = other.clientPort;
@@ -155,51 +155,51 @@ public abstract class ServerUnderTest implements AutoCloseable {
         }
     }
 
-    /** What two servers cannot share. */
+    /** A resource that two running servers cannot share. */
     public enum Collision {
         CLIENT_PORT,
         PEER_PORT,
         DATA_DIRECTORY
     }
 
-    /** Kills the process at once (SIGKILL) and waits for its end. */
+    /** Sends SIGKILL and waits for the process to exit. */
     public void kill() {
         var _ = server().destroyForcibly();
-        awaitExit(STOP_LIMIT);
+        awaitExit(STOP_TIMEOUT);
     }
 
-    /** Stops the process in the middle of whatever it does (SIGSTOP), until {@link #resume}. */
+    /** Suspends the process with SIGSTOP until {@link #resume}. */
     public void halt() {
         signal("STOP");
     }
 
-    /** Lets a halted process go on. */
+    /** Resumes a suspended process. */
     public void resume() {
         signal("CONT");
     }
 
     private void signal(String name) {
-        var _ = Commands.run(directory, STOP_LIMIT, List.of("kill", "-" + name, Long.toString(pid())));
+        var _ = Commands.run(directory, STOP_TIMEOUT, List.of("kill", "-" + name, Long.toString(pid())));
     }
 
-    /** Asks the process to end (SIGTERM) and waits; returns its exit code. */
+    /** Sends SIGTERM, waits for the process to exit and returns its exit code. */
     public int terminate() {
-        // Not by the process itself, which would also stop listening to its last words.
+        // Process.destroy() would also close the pipes and lose the shutdown log, so use the ProcessHandle.
         var _ = server().destroy();
-        return awaitExit(STOP_LIMIT);
+        return awaitExit(STOP_TIMEOUT);
     }
 
-    /** Waits for the end of the process; returns its exit code. */
-    public int awaitExit(Duration limit) {
+    /** Waits for the process to exit and returns its exit code. */
+    public int awaitExit(Duration timeout) {
         try {
-            if (!process().waitFor(limit.toMillis(), TimeUnit.MILLISECONDS)) {
-                throw new AssertionError(this + " did not end within " + limit + "\n" + output().tail());
+            if (!process().waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS)) {
+                throw new AssertionError(this + " did not exit within " + timeout + "\n" + output().tail());
             }
             output().awaitEnd();
             return process().exitValue();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new AssertionError("interrupted while waiting for the end of " + this, e);
+            throw new AssertionError("interrupted while waiting for the exit of " + this, e);
         }
     }
 
@@ -211,7 +211,7 @@ public abstract class ServerUnderTest implements AutoCloseable {
         return process != null && process.isAlive();
     }
 
-    /** Host and port for clients. */
+    /** Returns the {@code host:port} that clients connect to. */
     public String endpoint() {
         return "127.0.0.1:" + clientPort;
     }
@@ -228,7 +228,7 @@ public abstract class ServerUnderTest implements AutoCloseable {
         return directory.resolve("server.log");
     }
 
-    /** What the present or last life of the process printed. */
+    /** Returns the output of the current or most recent run. */
     public ProcessOutput output() {
         if (output == null) {
             throw new IllegalStateException("never started: " + this);
@@ -236,16 +236,16 @@ public abstract class ServerUnderTest implements AutoCloseable {
         return output;
     }
 
-    /** The end of its log, for the message of a failure. */
-    String lastWords() {
-        return output == null ? "nothing here" : output.tail();
+    /** Returns the tail of the log, for failure messages. */
+    String logTail() {
+        return output == null ? "(no output)" : output.tail();
     }
 
     public long pid() {
         return process().pid();
     }
 
-    /** The server itself: on a terminal it is run by the program that has made that. */
+    /** Returns the server process, which on a terminal is a child of {@code script}. */
     private ProcessHandle server() {
         ProcessHandle started = process().toHandle();
         return onTerminal ? started.children().findFirst().orElse(started) : started;
@@ -258,7 +258,7 @@ public abstract class ServerUnderTest implements AutoCloseable {
         return process;
     }
 
-    /** Kills the process if it runs; its files stay. */
+    /** Kills the process if it is running. Does not delete its files. */
     @Override
     public void close() {
         if (isAlive()) {

@@ -16,35 +16,35 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A disk for the files of one server, which somebody else can fill, and which can stand still: a file with a file system
- * in it. Linux and root only. Owned by the test's thread.
+ * A small loop-mounted file system for one server, which tests can fill or freeze. Requires Linux and root. Not
+ * thread-safe.
  */
 public final class SmallDisk implements AutoCloseable {
-    private static final Duration LIMIT = Duration.ofSeconds(60);
-    private static final Path HERE = Path.of(".");
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final Path WORKING_DIRECTORY = Path.of(".");
     private static final String SIZE = "512m";
 
-    /** What is left is written, as not all that is free can be taken at once. */
-    private static final long LEFT_BYTES = 1 << 20;
+    /** Filled by writing, because fallocate cannot allocate all free space at once. */
+    private static final long REMAINDER_BYTES = 1 << 20;
 
     private final Path image;
     private final Path directory;
-    private boolean isStill;
+    private boolean frozen;
 
     private SmallDisk(Path directory) {
         this.directory = directory;
         image = directory.resolveSibling(directory.getFileName() + ".disk");
     }
 
-    /** Whether this machine lets tests have disks. */
+    /** Returns whether loop devices can be mounted on this machine. */
     public static boolean isPossible() {
         return System.getProperty("os.name").equals("Linux")
                 && System.getProperty("user.name").equals("root")
                 && Files.exists(Path.of("/dev/loop-control"));
     }
 
-    /** Makes a directory that is a disk of its own. */
-    static SmallDisk at(Path directory) {
+    /** Creates a file system and mounts it at {@code directory}. */
+    static SmallDisk mount(Path directory) {
         SmallDisk disk = new SmallDisk(directory);
         try {
             Files.createDirectories(directory);
@@ -58,62 +58,65 @@ public final class SmallDisk implements AutoCloseable {
     }
 
     private void run(String... command) {
-        var _ = Commands.run(HERE, LIMIT, Arrays.asList(command));
+        var _ = Commands.run(WORKING_DIRECTORY, TIMEOUT, Arrays.asList(command));
     }
 
-    private Path stranger() {
-        return directory.resolve("stranger");
+    private Path fillerFile() {
+        return directory.resolve("filler");
     }
 
-    /** Takes all room that is left. */
+    /** Consumes all free space. */
     public void fill() {
         try {
             long free = Files.getFileStore(directory).getUsableSpace();
-            if (free > LEFT_BYTES) {
+            if (free > REMAINDER_BYTES) {
                 var _ = Commands.attempt(
-                        HERE, LIMIT, List.of("fallocate", "-l", free - LEFT_BYTES + "", stranger() + ""), Map.of());
+                        WORKING_DIRECTORY,
+                        TIMEOUT,
+                        List.of("fallocate", "-l", free - REMAINDER_BYTES + "", fillerFile() + ""),
+                        Map.of());
             }
-            writeTheRest();
+            writeUntilFull();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private void writeTheRest() {
+    private void writeUntilFull() {
         try (OutputStream out =
-                Files.newOutputStream(stranger(), StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
-            byte[] some = new byte[4 << 10];
-            for (long written = 0; written < 1L << 30; written += some.length) {
-                out.write(some);
+                Files.newOutputStream(fillerFile(), StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
+            byte[] block = new byte[4 << 10];
+            for (long written = 0; written < 1L << 30; written += block.length) {
+                out.write(block);
             }
-            throw new AssertionError("the disk takes whatever it is given");
+            throw new AssertionError("the disk is still not full after 1 GiB");
         } catch (IOException e) {
-            // It is full.
+            // The disk is full.
         }
     }
 
-    /** From now on whoever writes to the disk, or waits until something is on it, waits, and cannot be killed. */
+    /** Freezes the file system: writes and fsyncs block uninterruptibly until {@link #repair}. */
     public void stop() {
-        if (!isStill) {
+        if (!frozen) {
             run("fsfreeze", "--freeze", directory + "");
-            isStill = true;
+            frozen = true;
         }
     }
 
-    /** Lets the disk go on and removes what has filled it. */
+    /** Unfreezes the file system and frees the space consumed by {@link #fill}. */
     public void repair() {
-        if (isStill) {
+        if (frozen) {
             run("fsfreeze", "--unfreeze", directory + "");
-            isStill = false;
+            frozen = false;
         }
         try {
-            Files.deleteIfExists(stranger());
+            Files.deleteIfExists(fillerFile());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    /** Takes the disk away; nobody may use it any more. */
+    /** Unmounts and deletes the file system, which must no longer be in use. */
     @Override
     public void close() {
         repair();

@@ -19,49 +19,49 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 
 /**
- * Folders with programs that were built from files of {@code verify/clients}: one a tool and content of those files,
- * under {@code target/tools}. Any thread; one build at a time.
+ * Caches tools built from {@code verify/clients} under {@code target/tools}, keyed by name and a hash of the inputs.
+ * Thread-safe.
  */
 public final class ToolCache {
-    /** Held for one build, minutes at worst: two threads must not build the same tool. */
-    private static final ReentrantLock BUILDING = new ReentrantLock();
+    /** Serializes builds within this JVM. May be held for minutes. */
+    private static final ReentrantLock BUILD_LOCK = new ReentrantLock();
 
     private ToolCache() {}
 
-    /** The folder {@code verify/clients} of the source tree. */
+    /** Returns the {@code verify/clients} directory of the source tree. */
     public static Path clients() {
         Path clients = module().resolve("clients");
         if (!Files.isDirectory(clients)) {
-            throw new AssertionError("not the source tree of this project: " + clients.toAbsolutePath());
+            throw new AssertionError("not running in the source tree; missing " + clients.toAbsolutePath());
         }
         return clients;
     }
 
-    /** The folder of the module that the tests belong to: the working directory that the build gives them. */
+    /** Returns the module directory, which is the working directory of tests. */
     public static Path module() {
         return Path.of("").toAbsolutePath();
     }
 
-    /** Returns the folder made by {@code build} from {@code inputs}; builds it if it is not there yet. */
+    /** Returns the directory that {@code build} produces from {@code inputs}, building it if it is not cached. */
     public static Path get(String name, List<Path> inputs, Consumer<Path> build) {
         Path tools = module().resolve("target/tools");
-        BUILDING.lock();
+        BUILD_LOCK.lock();
         try (FileChannel lock = FileChannel.open(
                 Files.createDirectories(tools).resolve(name + ".lock"),
                 StandardOpenOption.CREATE,
                 StandardOpenOption.WRITE)) {
-            var _ = lock.lock(); // against other test JVMs; released with the channel
-            Path ready = tools.resolve(name + "-" + digest(inputs));
-            if (!Files.isDirectory(ready)) {
-                Path fresh = Files.createTempDirectory(tools, name);
-                build.accept(fresh);
-                Files.move(fresh, ready, StandardCopyOption.ATOMIC_MOVE);
+            var _ = lock.lock(); // excludes other test JVMs; released with the channel
+            Path cached = tools.resolve(name + "-" + digest(inputs));
+            if (!Files.isDirectory(cached)) {
+                Path staging = Files.createTempDirectory(tools, name);
+                build.accept(staging);
+                Files.move(staging, cached, StandardCopyOption.ATOMIC_MOVE);
             }
-            return ready;
+            return cached;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } finally {
-            BUILDING.unlock();
+            BUILD_LOCK.unlock();
         }
     }
 

@@ -27,58 +27,58 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One raw Watch call: requests go out as they are given, responses come in the order of the wire, and nothing is
- * resumed, joined or hidden. Requests from one thread; responses are awaited by one thread.
+ * A raw Watch stream with blocking reads. Unlike a client library, it does not resume watches, merge fragments or
+ * filter responses. Supports one sending and one receiving thread.
  */
 public final class WatchCall implements AutoCloseable {
-    private static final Duration ANSWER = Duration.ofSeconds(ApiClient.ANSWER_SECONDS);
+    private static final Duration TIMEOUT = Duration.ofSeconds(ApiClient.ANSWER_SECONDS);
 
     private sealed interface Signal {
-        record Message(WatchResponse response) implements Signal {}
+        record Response(WatchResponse response) implements Signal {}
 
         record End(Status status) implements Signal {}
     }
 
     private final BlockingQueue<Signal> signals = new LinkedBlockingQueue<>();
-    private final Requests requests;
+    private final CallObserver observer;
     private final AtomicReference<@Nullable Metadata> headers = new AtomicReference<>();
     private boolean ended;
 
-    private WatchCall(ApiClient api, Metadata metadata, boolean reading) {
-        requests = new Requests(reading);
+    private WatchCall(ApiClient api, Metadata metadata, boolean autoRead) {
+        observer = new CallObserver(autoRead);
         var _ = api.watch()
                 .withInterceptors(
                         MetadataUtils.newAttachHeadersInterceptor(metadata),
                         MetadataUtils.newCaptureMetadataInterceptor(headers, new AtomicReference<>()))
-                .watch(requests);
+                .watch(observer);
     }
 
-    /** A call whose responses are taken from the connection as they come. */
+    /** Opens a call that reads responses as they arrive. */
     public static WatchCall open(ApiClient api) {
         return new WatchCall(api, new Metadata(), true);
     }
 
-    /** A call that takes no response from the connection until {@link #read} says so. */
+    /** Opens a call that reads responses only when requested by {@link #read}. */
     public static WatchCall openUnread(ApiClient api) {
         return new WatchCall(api, new Metadata(), false);
     }
 
-    /** A call with request metadata. */
+    /** Opens a call with request metadata. */
     public static WatchCall open(ApiClient api, Metadata metadata) {
         return new WatchCall(api, metadata, true);
     }
 
-    /** A create request for one key, to be refined. */
+    /** Returns a create request for one key. */
     public static WatchCreateRequest.Builder key(String key) {
         return WatchCreateRequest.newBuilder().setKey(ByteString.copyFromUtf8(key));
     }
 
-    /** A create request for all keys with a prefix, to be refined. */
+    /** Returns a create request for all keys with a prefix. */
     public static WatchCreateRequest.Builder prefix(String prefix) {
         return key(prefix).setRangeEnd(ApiClient.prefixEnd(ByteString.copyFromUtf8(prefix)));
     }
 
-    /** A create request for the whole key space, to be refined. */
+    /** Returns a create request for all keys. */
     public static WatchCreateRequest.Builder everything() {
         return WatchCreateRequest.newBuilder().setKey(ApiClient.ZERO).setRangeEnd(ApiClient.ZERO);
     }
@@ -88,12 +88,12 @@ public final class WatchCall implements AutoCloseable {
         send(WatchRequest.newBuilder().setCreateRequest(request).build());
     }
 
-    /** Sends a create request and returns its answer, which must be the next response of the call. */
+    /** Sends a create request and returns its response, which must be the next response on the stream. */
     public WatchResponse created(WatchCreateRequest.Builder request) {
         create(request);
         WatchResponse response = next();
         if (!response.getCreated()) {
-            throw new AssertionError("expected the answer to a create request, got: " + response);
+            throw new AssertionError("expected a create response, got: " + response);
         }
         return response;
     }
@@ -111,39 +111,37 @@ public final class WatchCall implements AutoCloseable {
     }
 
     public void send(WatchRequest request) {
-        requests.stream().onNext(request);
+        observer.stream().onNext(request);
     }
 
-    /** Says that no more requests will come. */
+    /** Half-closes the call. */
     public void halfClose() {
-        requests.stream().onCompleted();
+        observer.stream().onCompleted();
     }
 
-    /** Takes {@code count} more responses from the connection; for calls that were opened unread. */
+    /** Requests {@code count} more responses on a call opened with {@link #openUnread}. */
     public void read(int count) {
-        requests.stream().request(count);
+        observer.stream().request(count);
     }
 
-    /** The next response; fails if none comes or the call ends. */
+    /** Returns the next response; fails on timeout or if the call ends. */
     public WatchResponse next() {
-        return nextWithin(ANSWER).orElseThrow(() -> new AssertionError("no watch response within " + ANSWER));
+        return nextWithin(TIMEOUT).orElseThrow(() -> new AssertionError("no watch response within " + TIMEOUT));
     }
 
-    /** The next response, or nothing if the wait is over before; fails if the call ends. */
-    public Optional<WatchResponse> nextWithin(Duration wait) {
-        return switch (take(wait)) {
+    /** Returns the next response, or empty on timeout; fails if the call ends. */
+    public Optional<WatchResponse> nextWithin(Duration timeout) {
+        return switch (take(timeout)) {
             case null -> Optional.empty();
-            case Signal.Message(WatchResponse response) -> Optional.of(response);
+            case Signal.Response(WatchResponse response) -> Optional.of(response);
             case Signal.End(Status status) -> throw new AssertionError("the watch call ended: " + status);
         };
     }
 
-    /**
-     * The next response, or nothing if the wait is over before or the call has ended; {@link #hasEnded} tells which.
-     */
-    public Optional<WatchResponse> poll(Duration wait) {
-        return switch (take(wait)) {
-            case Signal.Message(WatchResponse response) -> Optional.of(response);
+    /** Returns the next response, or empty on timeout or if the call has ended; see {@link #hasEnded}. */
+    public Optional<WatchResponse> poll(Duration timeout) {
+        return switch (take(timeout)) {
+            case Signal.Response(WatchResponse response) -> Optional.of(response);
             case Signal.End _ -> {
                 ended = true;
                 yield Optional.empty();
@@ -152,17 +150,17 @@ public final class WatchCall implements AutoCloseable {
         };
     }
 
-    /** Whether the server has begun to answer: its headers have come, whatever follows them. */
+    /** Returns whether the response headers have arrived. */
     public boolean hasHeaders() {
         return headers.get() != null;
     }
 
-    /** Whether {@link #poll} has come to the end of the call. */
+    /** Returns whether {@link #poll} has reached the end of the call. */
     public boolean hasEnded() {
         return ended;
     }
 
-    /** Responses up to and including the first that fits. */
+    /** Returns the responses up to and including the first that matches. */
     public List<WatchResponse> until(Predicate<WatchResponse> last) {
         List<WatchResponse> all = new ArrayList<>();
         do {
@@ -171,43 +169,43 @@ public final class WatchCall implements AutoCloseable {
         return all;
     }
 
-    /** Responses until at least {@code count} events have come. */
+    /** Returns the next responses that together contain at least {@code count} events. */
     public List<WatchResponse> events(int count) {
-        int[] left = {count};
-        return until(response -> (left[0] -= response.getEventsCount()) <= 0);
+        int[] remaining = {count};
+        return until(response -> (remaining[0] -= response.getEventsCount()) <= 0);
     }
 
-    /** The status that the call ends with; fails on any further response. */
+    /** Waits for the call to end and returns its status; fails if a response arrives first. */
     public Status end() {
-        return switch (take(ANSWER)) {
-            case null -> throw new AssertionError("the watch call did not end within " + ANSWER);
-            case Signal.Message(WatchResponse response) ->
+        return switch (take(TIMEOUT)) {
+            case null -> throw new AssertionError("the watch call did not end within " + TIMEOUT);
+            case Signal.Response(WatchResponse response) ->
                 throw new AssertionError("expected the end of the call, got: " + response);
             case Signal.End(Status status) -> status;
         };
     }
 
-    private @Nullable Signal take(Duration wait) {
+    private @Nullable Signal take(Duration timeout) {
         try {
-            return signals.poll(wait.toMillis(), TimeUnit.MILLISECONDS);
+            return signals.poll(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new AssertionError("interrupted while waiting for a watch response", e);
         }
     }
 
-    /** Ends the call; responses that still come are dropped. */
+    /** Cancels the call and drops any further responses. */
     @Override
     public void close() {
-        requests.stream().cancel("closed by the test", null);
+        observer.stream().cancel("closed by the test", null);
     }
 
-    private final class Requests implements ClientResponseObserver<WatchRequest, WatchResponse> {
-        private final boolean reading;
+    private final class CallObserver implements ClientResponseObserver<WatchRequest, WatchResponse> {
+        private final boolean autoRead;
         private @Nullable ClientCallStreamObserver<WatchRequest> stream;
 
-        Requests(boolean reading) {
-            this.reading = reading;
+        CallObserver(boolean autoRead) {
+            this.autoRead = autoRead;
         }
 
         ClientCallStreamObserver<WatchRequest> stream() {
@@ -220,14 +218,14 @@ public final class WatchCall implements AutoCloseable {
         @Override
         public void beforeStart(ClientCallStreamObserver<WatchRequest> requestStream) {
             stream = requestStream;
-            if (!reading) {
+            if (!autoRead) {
                 requestStream.disableAutoRequestWithInitial(0);
             }
         }
 
         @Override
         public void onNext(WatchResponse response) {
-            signals.add(new Signal.Message(response));
+            signals.add(new Signal.Response(response));
         }
 
         @Override

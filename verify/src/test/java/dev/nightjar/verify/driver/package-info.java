@@ -3,11 +3,11 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * The servers under test as operating system processes: Nightjar, and a real etcd to measure the scenarios themselves.
+ * Starts and controls the servers under test: Nightjar, and etcd to validate the tests themselves.
  *
- * <p>A scenario is written once against {@link dev.nightjar.verify.driver.ServerUnderTest} and runs on every kind that
- * {@link dev.nightjar.verify.driver.ServerKind#selected()} names. Start reading at {@code ServerUnderTest}, then
- * {@code ApiClient} and {@code WatchCall}, the two ways to talk to it.
+ * <p>A test is written once against {@link dev.nightjar.verify.driver.ServerUnderTest} and runs on every kind returned
+ * by {@link dev.nightjar.verify.driver.ServerKind#selected()}. Start with {@code ServerUnderTest}, then the clients
+ * {@code ApiClient} and {@code WatchCall}.
  */
 @NullMarked
 package dev.nightjar.verify.driver;

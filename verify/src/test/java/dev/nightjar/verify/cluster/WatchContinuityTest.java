@@ -20,10 +20,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.slf4j.LoggerFactory;
 
-/** One watch on one member, while the cluster changes under it: every event comes, and comes once. */
+/** A watch on one member delivers every event exactly once across snapshot installs and leader changes. */
 @Timeout(120)
-class WatchThroughChangesTest {
-    /** Several times what the log keeps. */
+class WatchContinuityTest {
+    /** Several times the number of entries that the Raft log retains. */
     private static final int WRITES = 300;
 
     private static ApiClient connect(LocalCluster cluster, int member) {
@@ -38,55 +38,55 @@ class WatchThroughChangesTest {
         return revision;
     }
 
-    /** Reads until the watch has told of a revision; all before it that the watch owes must have come, in order. */
-    private static void requireAll(WatchCall watch, long from, long to) {
-        List<Long> told = watch.events(Math.toIntExact(to - from + 1)).stream()
+    /** Asserts that the next events have exactly the revisions {@code from} to {@code to}, in order. */
+    private static void assertRevisions(WatchCall watch, long from, long to) {
+        List<Long> revisions = watch.events(Math.toIntExact(to - from + 1)).stream()
                 .flatMap(response -> response.getEventsList().stream())
                 .map(Event::getKv)
                 .map(kv -> kv.getModRevision())
                 .toList();
-        assertThat(told).isEqualTo(LongStream.rangeClosed(from, to).boxed().toList());
+        assertThat(revisions).isEqualTo(LongStream.rangeClosed(from, to).boxed().toList());
     }
 
     @Test
-    void a_watch_has_no_gap_and_no_repeat_where_a_snapshot_took_the_place_of_the_store() throws Exception {
+    void watch_has_no_gap_or_duplicate_across_a_snapshot_install() throws Exception {
         Logger log = (Logger) LoggerFactory.getLogger("dev.nightjar.server.node.NodeStateMachine");
-        ListAppender<ILoggingEvent> lines = new ListAppender<>();
-        lines.start();
-        log.addAppender(lines);
+        ListAppender<ILoggingEvent> appender = new ListAppender<>();
+        appender.start();
+        log.addAppender(appender);
         try (LocalCluster cluster = LocalCluster.start(ClusterSettings.of(3).with("snapshot-count", "20"))) {
             int leader = cluster.leader();
-            int away = (leader + 1) % 3;
-            try (ApiClient there = connect(cluster, leader);
-                    ApiClient here = connect(cluster, away);
-                    WatchCall watch = WatchCall.open(here)) {
+            int isolated = (leader + 1) % 3;
+            try (ApiClient leaderApi = connect(cluster, leader);
+                    ApiClient followerApi = connect(cluster, isolated);
+                    WatchCall watch = WatchCall.open(followerApi)) {
                 long first = watch.created(WatchCall.key("key")).getHeader().getRevision() + 1;
-                cluster.firewall().isolate(away);
-                long last = write(there);
+                cluster.firewall().isolate(isolated);
+                long last = write(leaderApi);
                 cluster.firewall().heal();
-                requireAll(watch, first, last);
-                long next = here.put("key", "after");
-                requireAll(watch, last + 1, next);
+                assertRevisions(watch, first, last);
+                long next = followerApi.put("key", "after");
+                assertRevisions(watch, last + 1, next);
             }
-            assertThat(lines.list).anyMatch(line -> line.getMessage().equals("applied snapshot"));
+            assertThat(appender.list).anyMatch(line -> line.getMessage().equals("applied snapshot"));
         } finally {
-            log.detachAppender(lines);
+            log.detachAppender(appender);
         }
     }
 
     @Test
-    void a_watch_has_no_gap_and_no_repeat_where_another_leader_took_over() throws Exception {
+    void watch_has_no_gap_or_duplicate_across_a_leader_change() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(3)) {
             int leader = cluster.leader();
             int other = (leader + 1) % 3;
-            try (ApiClient here = connect(cluster, other);
-                    WatchCall watch = WatchCall.open(here)) {
+            try (ApiClient followerApi = connect(cluster, other);
+                    WatchCall watch = WatchCall.open(followerApi)) {
                 long first = watch.created(WatchCall.key("key")).getHeader().getRevision() + 1;
-                long before = write(here);
+                long before = write(followerApi);
                 cluster.member(leader).kill();
-                long last = write(here);
+                long last = write(followerApi);
                 assertThat(last).isEqualTo(before + WRITES);
-                requireAll(watch, first, last);
+                assertRevisions(watch, first, last);
             }
         }
     }

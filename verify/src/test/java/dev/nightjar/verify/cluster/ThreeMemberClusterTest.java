@@ -25,15 +25,15 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** A cluster of three, as its clients and operators see it. */
+/** Replication, failover and membership changes in a cluster of three processes. */
 @OnEveryServer(Members.ONE)
-class ThreeProcessesTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+class ThreeMemberClusterTest {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private final Path directory;
     private final Cluster cluster;
 
-    ThreeProcessesTest(ServerKind kind) throws IOException {
+    ThreeMemberClusterTest(ServerKind kind) throws IOException {
         directory = FreshServer.newDirectory();
         cluster = Cluster.start(kind, directory, 3);
     }
@@ -44,9 +44,9 @@ class ThreeProcessesTest {
         FreshServer.deleteTree(directory);
     }
 
-    /** Members refuse for some moments after an election, and for the first seconds of their connections. */
-    private static void untilTaken(String what, Runnable call) {
-        Await.until(what, PATIENCE, () -> {
+    /** Retries a call. Members reject requests briefly after an election and while their peer connections are new. */
+    private static void retryUntilSuccess(String description, Runnable call) {
+        Await.until(description, TIMEOUT, () -> {
             try {
                 call.run();
                 return true;
@@ -57,7 +57,7 @@ class ThreeProcessesTest {
     }
 
     @Test
-    void every_member_takes_writes_and_shows_those_of_the_others_at_once() {
+    void write_through_any_member_is_immediately_visible_on_all() {
         for (int writer = 0; writer < cluster.size(); writer++) {
             long revision = cluster.api(writer).put("key", "by " + writer);
             for (int reader = 0; reader < cluster.size(); reader++) {
@@ -69,7 +69,7 @@ class ThreeProcessesTest {
     }
 
     @Test
-    void writes_and_watches_go_on_without_a_leader_that_was_killed_and_it_comes_back() {
+    void writes_and_watches_survive_a_leader_crash_and_the_old_leader_rejoins() {
         int killed = cluster.leader();
         int other = (killed + 1) % cluster.size();
         try (WatchCall watch = WatchCall.open(cluster.api(other))) {
@@ -77,13 +77,14 @@ class ThreeProcessesTest {
             assertThat(created.getCreated()).isTrue();
             cluster.api(killed).put("key1", "before");
             cluster.server(killed).kill();
-            untilTaken("a write under the next leader", () -> cluster.api(other).put("key2", "after"));
-            List<String> seen = watch.events(2).stream()
+            retryUntilSuccess(
+                    "put under the new leader", () -> cluster.api(other).put("key2", "after"));
+            List<String> keys = watch.events(2).stream()
                     .flatMap(response -> response.getEventsList().stream())
                     .map(event -> event.getKv().getKey().toStringUtf8())
                     .distinct()
                     .toList();
-            assertThat(seen).containsExactly("key1", "key2");
+            assertThat(keys).containsExactly("key1", "key2");
         }
         assertThat(cluster.leader()).isNotEqualTo(killed);
         cluster.server(killed).start();
@@ -91,7 +92,7 @@ class ThreeProcessesTest {
     }
 
     @Test
-    void a_leader_that_is_asked_to_end_hands_over_first() {
+    void leader_transfers_leadership_on_sigterm() {
         int leader = cluster.leader();
         var _ = cluster.server(leader).terminate();
         assertThat(cluster.server(leader).output().lines())
@@ -101,7 +102,7 @@ class ThreeProcessesTest {
     }
 
     @Test
-    void leadership_moves_to_the_member_that_is_named() {
+    void move_leader_transfers_leadership_to_the_target() {
         int leader = cluster.leader();
         int next = (leader + 1) % cluster.size();
         var _ = cluster.api(leader)
@@ -114,45 +115,45 @@ class ThreeProcessesTest {
     }
 
     @Test
-    void a_learner_joins_becomes_a_voter_and_another_member_goes() {
+    void learner_joins_and_is_promoted_then_a_voter_is_removed() {
         cluster.api(0).put("key", "value");
         int[] joined = {0};
-        untilTaken("a new member", () -> joined[0] = cluster.addLearner());
+        retryUntilSuccess("member add", () -> joined[0] = cluster.addLearner());
         long id = cluster.id(joined[0]);
         int leader = cluster.leader();
-        untilTaken("a learner as voter", () -> {
+        retryUntilSuccess("member promote", () -> {
             var _ = cluster.api(leader)
                     .cluster()
                     .memberPromote(MemberPromoteRequest.newBuilder().setID(id).build());
         });
         cluster.awaitAgreement();
-        int leaving = (leader + 1) % 3;
-        long leavingId = cluster.id(leaving);
-        untilTaken("a member out", () -> {
+        int removed = (leader + 1) % 3;
+        long removedId = cluster.id(removed);
+        retryUntilSuccess("member remove", () -> {
             var _ = cluster.api(leader)
                     .cluster()
                     .memberRemove(
-                            MemberRemoveRequest.newBuilder().setID(leavingId).build());
+                            MemberRemoveRequest.newBuilder().setID(removedId).build());
         });
-        assertThat(cluster.server(leaving).awaitExit(PATIENCE)).isZero();
+        assertThat(cluster.server(removed).awaitExit(TIMEOUT)).isZero();
         assertThat(cluster.names(leader)).hasSize(3).contains("m3");
         assertThat(cluster.api(joined[0]).put("key", "by the new one")).isPositive();
         cluster.awaitAgreement();
     }
 
     @Test
-    void a_member_that_was_removed_while_it_was_down_learns_it_at_its_start() {
+    void member_removed_while_down_exits_on_restart() {
         int leader = cluster.leader();
         int down = (leader + 1) % 3;
         long id = cluster.id(down);
         cluster.server(down).kill();
-        untilTaken("a member out", () -> {
+        retryUntilSuccess("member remove", () -> {
             var _ = cluster.api(leader)
                     .cluster()
                     .memberRemove(MemberRemoveRequest.newBuilder().setID(id).build());
         });
         cluster.server(down).launch();
-        var _ = cluster.server(down).awaitExit(PATIENCE);
+        var _ = cluster.server(down).awaitExit(TIMEOUT);
         assertThat(cluster.server(down).output().lines())
                 .anyMatch(line -> line.contains("the member has been permanently removed from the cluster"));
     }

@@ -18,57 +18,57 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
 
 /**
- * Scripts on Nightjar and on a real etcd: both must give the recorded answers, and so the same ones.
+ * Replays or records a directory of scripts, each as a dynamic test with its own server.
  *
- * @param folder of the scripts
- * @param player sends a script's requests to a server
+ * @param folder resource directory of the scripts
+ * @param player creates the client that sends the requests
  */
-record ScriptPlay(String folder, Player player) {
+record ScriptRunner(String directory, ClientFactory clientFactory) {
 
-    /** How requests reach the server. */
-    interface Player {
-        /** Gives the answer to each line; {@code api} is closed after the last. */
-        Function<String, List<String>> on(ServerUnderTest server, ApiClient api);
+    /** Creates the client for one script. */
+    interface ClientFactory {
+        /** Returns a function from request line to response lines. {@code api} is closed when the script ends. */
+        Function<String, List<String>> create(ServerUnderTest server, ApiClient api);
     }
 
     Stream<DynamicTest> on(ServerKind kind) {
-        return Script.all(folder).stream()
-                .map(script -> DynamicTest.dynamicTest(kind + " " + script.name(), () -> play(script, kind)));
+        return Script.readAll(directory).stream()
+                .map(script -> DynamicTest.dynamicTest(kind + " " + script.name(), () -> replay(script, kind)));
     }
 
-    /** Writes the scripts anew, with the answers that etcd gives now. */
+    /** Returns tests that rewrite the scripts with etcd's current responses. */
     Stream<DynamicTest> record() {
-        return Script.all(folder).stream()
+        return Script.readAll(this.directory).stream()
                 .map(script -> DynamicTest.dynamicTest("record " + script.name(), () -> {
                     Path directory = FreshServer.newDirectory();
-                    try (var server = started(ServerKind.ETCD, directory);
+                    try (var server = startServer(ServerKind.ETCD, directory);
                             ApiClient api = new ApiClient(server.endpoint())) {
-                        script.record(player.on(server, api));
+                        script.record(clientFactory.create(server, api));
                     }
                     FreshServer.deleteTree(directory);
                 }));
     }
 
-    private void play(Script script, ServerKind kind) throws Exception {
+    private void replay(Script script, ServerKind kind) throws Exception {
         assertThat(script.steps()).isNotEmpty();
         List<String> expected = new ArrayList<>();
-        List<String> got = new ArrayList<>();
+        List<String> actual = new ArrayList<>();
         Path directory = FreshServer.newDirectory();
-        try (var server = started(kind, directory);
+        try (var server = startServer(kind, directory);
                 ApiClient api = new ApiClient(server.endpoint())) {
-            Function<String, List<String>> client = player.on(server, api);
+            Function<String, List<String>> client = clientFactory.create(server, api);
             for (Script.Step step : script.steps()) {
                 expected.add(step.request());
                 expected.addAll(step.expected(kind));
-                got.add(step.request());
-                got.addAll(client.apply(step.request()));
+                actual.add(step.request());
+                actual.addAll(client.apply(step.request()));
             }
         }
-        assertThat(String.join("\n", got)).isEqualTo(String.join("\n", expected));
+        assertThat(String.join("\n", actual)).isEqualTo(String.join("\n", expected));
         FreshServer.deleteTree(directory);
     }
 
-    private static ServerUnderTest started(ServerKind kind, Path directory) {
+    private static ServerUnderTest startServer(ServerKind kind, Path directory) {
         ServerUnderTest server = kind.on(directory, List.of());
         server.start();
         return server;

@@ -4,14 +4,14 @@
  */
 package dev.nightjar.verify.compat;
 
-import static dev.nightjar.verify.compat.StoreSpace.LIMIT;
-import static dev.nightjar.verify.compat.StoreSpace.NO_SPACE;
-import static dev.nightjar.verify.compat.StoreSpace.alarms;
-import static dev.nightjar.verify.compat.StoreSpace.awaitAlarm;
-import static dev.nightjar.verify.compat.StoreSpace.disarm;
-import static dev.nightjar.verify.compat.StoreSpace.put;
-import static dev.nightjar.verify.compat.StoreSpace.size;
-import static dev.nightjar.verify.compat.StoreSpace.status;
+import static dev.nightjar.verify.compat.QuotaSupport.NO_SPACE;
+import static dev.nightjar.verify.compat.QuotaSupport.TIMEOUT;
+import static dev.nightjar.verify.compat.QuotaSupport.alarms;
+import static dev.nightjar.verify.compat.QuotaSupport.awaitAlarm;
+import static dev.nightjar.verify.compat.QuotaSupport.disarm;
+import static dev.nightjar.verify.compat.QuotaSupport.put;
+import static dev.nightjar.verify.compat.QuotaSupport.size;
+import static dev.nightjar.verify.compat.QuotaSupport.status;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -31,29 +31,29 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The way back of an operator whose store is full. */
+/** The operator's procedure to recover from a NOSPACE alarm: delete, compact, defragment, disarm. */
 @OnEveryServer
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
-class FullStoreTest {
-    private static final long QUOTA = 16 << 20;
-    private static final int VALUE = 1 << 20;
+class NoSpaceRecoveryTest {
+    private static final long QUOTA_BYTES = 16 << 20;
+    private static final int VALUE_BYTES = 1 << 20;
 
     @RegisterExtension
     final FreshServer fresh;
 
-    FullStoreTest(ServerKind kind) {
-        fresh = new FreshServer(kind, "--quota-backend-bytes=" + QUOTA);
+    NoSpaceRecoveryTest(ServerKind kind) {
+        fresh = new FreshServer(kind, "--quota-backend-bytes=" + QUOTA_BYTES);
     }
 
     @Test
-    void a_full_store_comes_back_when_space_is_freed_and_the_alarm_disarmed() {
+    void writes_resume_after_space_is_freed_and_the_alarm_is_disarmed() {
         assumeTrue(fresh.kind() != ServerKind.ETCD_CLUSTER, "each of etcd's members has to be defragmented");
         int keys = fill();
         fresh.server().kill();
         fresh.server().start();
         try (ApiClient api = new ApiClient(fresh.server().endpoint())) {
             StatusResponse full = status(api);
-            assertThat(full.getDbSizeQuota()).isEqualTo(QUOTA);
+            assertThat(full.getDbSizeQuota()).isEqualTo(QUOTA_BYTES);
             assertThat(full.getErrorsList()).singleElement().asString().contains("memberID:", "alarm:NOSPACE");
             assertThatThrownBy(() -> put(api, "k", 0)).hasMessage(NO_SPACE);
             long revision = deleteAll(api);
@@ -67,32 +67,32 @@ class FullStoreTest {
                             .defragment(DefragmentRequest.getDefaultInstance())
                             .hasHeader())
                     .isFalse();
-            Await.until("a small store", LIMIT, () -> size(api) < QUOTA / 4);
+            Await.until("the store shrinks", TIMEOUT, () -> size(api) < QUOTA_BYTES / 4);
             StatusResponse empty = status(api);
             assertThat(empty.getDbSizeInUse()).isPositive().isLessThanOrEqualTo(empty.getDbSize());
             assertThatThrownBy(() -> put(api, "k", 0)).hasMessage(NO_SPACE);
             disarm(api);
             for (int i = 0; i < keys / 2; i++) {
-                assertThat(put(api, "again" + i, VALUE)).isEqualTo(revision + 1 + i);
+                assertThat(put(api, "again" + i, VALUE_BYTES)).isEqualTo(revision + 1 + i);
             }
             assertThat(alarms(api)).isEmpty();
             assertThat(status(api).getErrorsList()).isEmpty();
         }
     }
 
-    /** Puts until the store refuses; returns how many it took. */
+    /** Puts keys until the quota is exceeded and returns the number stored. */
     private int fill() {
         int keys = 0;
         try {
-            while (keys < 2 * QUOTA / VALUE) {
-                put(fresh.api(), "fill" + keys, VALUE);
+            while (keys < 2 * QUOTA_BYTES / VALUE_BYTES) {
+                put(fresh.api(), "fill" + keys, VALUE_BYTES);
                 keys++;
             }
         } catch (StatusRuntimeException e) {
             assertThat(e).hasMessage(NO_SPACE);
         }
         awaitAlarm(fresh.api());
-        // One that finds the store full only when it is carried out is refused by etcd, but carried out.
+        // If the quota is exceeded only at apply time, etcd returns an error but still applies the put.
         return (int) fresh.api().revision() - 1;
     }
 

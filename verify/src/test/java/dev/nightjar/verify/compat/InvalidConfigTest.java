@@ -27,11 +27,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * What a server says to settings that it cannot use, and with which code it ends. Nightjar is asked in this JVM, as
- * there are many.
+ * Error messages and exit codes for invalid configuration. There are many cases, so Nightjar's parser is called in this
+ * JVM.
  */
 @OnEveryServer(Members.ONE)
-final class WrongSettingsTest {
+final class InvalidConfigTest {
     private static final Pattern VARIABLE = Pattern.compile("ETCD_[A-Z_]+=.*");
 
     private final ServerKind kind;
@@ -39,12 +39,12 @@ final class WrongSettingsTest {
     @TempDir
     Path directory;
 
-    WrongSettingsTest(ServerKind kind) {
+    InvalidConfigTest(ServerKind kind) {
         this.kind = kind;
     }
 
-    /** How a program ended: its code, and all that it printed. */
-    private record End(int code, String words) {}
+    /** The exit code and error output of a process. */
+    private record Exit(int code, String words) {}
 
     @ParameterizedTest
     @CsvSource(
@@ -111,8 +111,8 @@ final class WrongSettingsTest {
                 "ETCD_NAME=x --name=y | 1 | conflicting environment variable is shadowed by corresponding command-line flag"
                         + " (either unset environment variable or disable flag))",
             })
-    void flags_and_variables(String words, int code, String reason) throws IOException {
-        assertEnds(List.of(words.split(" ", -1)), code, reason);
+    void invalid_flag_or_environment_variable_is_rejected(String words, int code, String reason) throws IOException {
+        assertExit(List.of(words.split(" ", -1)), code, reason);
     }
 
     @ParameterizedTest
@@ -129,13 +129,13 @@ final class WrongSettingsTest {
                 "peer-transport-security: x | peer-transport-security",
                 "a: b: c | mapping values are not allowed",
             })
-    void files(String text, String reason) throws IOException {
+    void invalid_config_file_is_rejected(String text, String reason) throws IOException {
         Path file = Files.writeString(directory.resolve("file"), text);
 
-        assertEnds(List.of("--config-file=" + file), 1, reason);
+        assertExit(List.of("--config-file=" + file), 1, reason);
     }
 
-    private void assertEnds(List<String> words, int code, String reason) throws IOException {
+    private void assertExit(List<String> words, int code, String reason) throws IOException {
         List<String> arguments = new ArrayList<>();
         Map<String, String> environment = new HashMap<>();
         for (String word : words) {
@@ -146,27 +146,27 @@ final class WrongSettingsTest {
                 arguments.add(word);
             }
         }
-        End end = kind.isEtcd() ? etcd(arguments, environment) : nightjar(CommandLine.read(arguments, environment));
-        assertThat(end.words()).contains(reason);
-        assertThat(end.code()).as(end.words()).isEqualTo(code);
+        Exit exit = kind.isEtcd() ? etcd(arguments, environment) : nightjar(CommandLine.read(arguments, environment));
+        assertThat(exit.words()).contains(reason);
+        assertThat(exit.code()).as(exit.words()).isEqualTo(code);
     }
 
-    /** As the program does with such a request. */
-    private static End nightjar(StartRequest request) {
+    /** Maps a parse result to the exit code and message that the launcher would produce. */
+    private static Exit nightjar(StartRequest request) {
         return switch (request) {
-            case StartRequest.Malformed malformed -> new End(2, malformed.message());
-            case StartRequest.Panic panic -> new End(2, "panic: " + panic.message());
+            case StartRequest.Malformed malformed -> new Exit(2, malformed.message());
+            case StartRequest.Panic panic -> new Exit(2, "panic: " + panic.message());
             case StartRequest.Unusable unusable ->
-                new End(1, unusable.notices().getLast().toString());
-            default -> new End(0, "nothing is wrong with " + request);
+                new Exit(1, unusable.notices().getLast().toString());
+            default -> new Exit(0, "accepted: " + request);
         };
     }
 
-    private End etcd(List<String> arguments, Map<String, String> environment) {
+    private Exit etcd(List<String> arguments, Map<String, String> environment) {
         List<String> command = new ArrayList<>(List.of(Peers.etcd().toString()));
         command.addAll(arguments);
         Commands.Result result = Commands.attempt(directory, Duration.ofSeconds(30), command, environment);
-        // Lines of the log are JSON, in which quotes are escaped.
-        return new End(result.exitCode(), result.errors().replace("\\\"", "\"").replace("\\u003e", ">"));
+        // Log lines are JSON, so undo its escaping.
+        return new Exit(result.exitCode(), result.errors().replace("\\\"", "\"").replace("\\u003e", ">"));
     }
 }

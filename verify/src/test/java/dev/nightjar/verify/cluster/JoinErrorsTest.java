@@ -30,46 +30,48 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What keeps a new member out of a running cluster: a real etcd says the same to the same flags. */
+/** A member with an invalid join configuration fails with the same error as etcd given the same flags. */
 @Tag("go")
-final class JoinRefusalTest {
-    private static final String NOBODY = "http://127.0.0.1:1";
+final class JoinErrorsTest {
+    private static final String UNREACHABLE_URL = "http://127.0.0.1:1";
 
-    private final String others = "http://127.0.0.1:" + Ports.free();
-    private final String own = "http://127.0.0.1:" + Ports.free();
+    private final String existingUrl = "http://127.0.0.1:" + Ports.free();
+    private final String joiningUrl = "http://127.0.0.1:" + Ports.free();
     private final Path directory;
-    private final ServerUnderTest first;
+    private final ServerUnderTest existing;
 
-    JoinRefusalTest() throws IOException {
+    JoinErrorsTest() throws IOException {
         directory = FreshServer.newDirectory();
-        first = ServerKind.ETCD.on(
+        existing = ServerKind.ETCD.on(
                 directory.resolve("first"),
                 List.of(
-                        "--listen-peer-urls=" + others,
-                        "--initial-advertise-peer-urls=" + others,
-                        "--initial-cluster=verify=" + others));
+                        "--listen-peer-urls=" + existingUrl,
+                        "--initial-advertise-peer-urls=" + existingUrl,
+                        "--initial-cluster=verify=" + existingUrl));
     }
 
     @BeforeEach
     void start() {
-        first.start();
-        try (ApiClient api = new ApiClient(first.endpoint())) {
+        existing.start();
+        try (ApiClient api = new ApiClient(existing.endpoint())) {
             var _ = api.cluster()
-                    .memberAdd(MemberAddRequest.newBuilder().addPeerURLs(own).build());
+                    .memberAdd(MemberAddRequest.newBuilder()
+                            .addPeerURLs(joiningUrl)
+                            .build());
         }
     }
 
     @AfterEach
     void stop() {
-        first.close();
+        existing.close();
         FreshServer.deleteTree(directory);
     }
 
-    private void requireSameWords(String state, String cluster, String... words) throws Exception {
+    private void assertSameError(String state, String cluster, String... fragments) throws Exception {
         Map<String, String> flags = new HashMap<>(Map.of(
                 "name", "b",
                 "data-dir", directory.resolve("b").toString(),
-                "initial-advertise-peer-urls", own,
+                "initial-advertise-peer-urls", joiningUrl,
                 "initial-cluster-state", state,
                 "initial-cluster", cluster));
         List<String> command = new ArrayList<>(List.of(
@@ -80,33 +82,33 @@ final class JoinRefusalTest {
         flags.forEach((name, value) -> command.add("--" + name + "=" + value));
         Commands.Result etcd = Commands.attempt(directory, Duration.ofSeconds(30), command, Map.of());
         assertThat(etcd.exitCode()).isEqualTo(1);
-        assertThat(etcd.errors()).contains(words);
+        assertThat(etcd.errors()).contains(fragments);
         assertThatThrownBy(() -> FirstStart.learn(ServerConfig.of(flags)))
                 .isInstanceOf(BootstrapException.class)
                 .message()
-                .contains(words);
+                .contains(fragments);
     }
 
     @Test
-    void nightjar_says_what_etcd_says() throws Exception {
-        requireSameWords(
+    void join_errors_match_etcd() throws Exception {
+        assertSameError(
                 "existing",
-                "a=" + others + ",b=" + own + ",c=" + NOBODY,
+                "a=" + existingUrl + ",b=" + joiningUrl + ",c=" + UNREACHABLE_URL,
                 "error validating peerURLs ",
                 ": member count is unequal");
-        requireSameWords(
+        assertSameError(
                 "existing",
-                "a=" + others + ",b=" + NOBODY,
+                "a=" + existingUrl + ",b=" + UNREACHABLE_URL,
                 "error validating peerURLs ",
                 ": PeerURLs: no match found for existing member (",
-                ", [" + own + "])");
-        requireSameWords(
+                ", [" + joiningUrl + "])");
+        assertSameError(
                 "existing",
-                "a=" + NOBODY + ",b=" + own,
+                "a=" + UNREACHABLE_URL + ",b=" + joiningUrl,
                 "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs");
-        requireSameWords(
-                "existing", "a=" + others, "couldn't find local name ", " in the initial cluster configuration");
-        requireSameWords("existing", "a=" + own + ",b=" + own, " has duplicate url");
-        requireSameWords("new", "b=" + own + ",c=" + own, " has duplicate url");
+        assertSameError(
+                "existing", "a=" + existingUrl, "couldn't find local name ", " in the initial cluster configuration");
+        assertSameError("existing", "a=" + joiningUrl + ",b=" + joiningUrl, " has duplicate url");
+        assertSameError("new", "b=" + joiningUrl + ",c=" + joiningUrl, " has duplicate url");
     }
 }

@@ -18,12 +18,12 @@ import dev.nightjar.verify.driver.Await;
 import java.time.Duration;
 import java.util.List;
 
-/** What tests of a store's quota ask and do; stateless. */
-final class StoreSpace {
+/** Helpers for tests of the store size, the quota and the NOSPACE alarm. */
+final class QuotaSupport {
     static final String NO_SPACE = "RESOURCE_EXHAUSTED: etcdserver: mvcc: database space exceeded";
-    static final Duration LIMIT = Duration.ofSeconds(60);
+    static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    private StoreSpace() {}
+    private QuotaSupport() {}
 
     static long put(ApiClient api, String key, int valueSize) {
         return api.put(ByteString.copyFromUtf8(key), ByteString.copyFrom(new byte[valueSize]));
@@ -42,10 +42,10 @@ final class StoreSpace {
     }
 
     static void awaitAlarm(ApiClient api) {
-        Await.until("the alarm", LIMIT, () -> !alarms(api).isEmpty());
+        Await.until("the alarm is raised", TIMEOUT, () -> !alarms(api).isEmpty());
     }
 
-    /** Ends the one alarm that there is. */
+    /** Asserts that this member's NOSPACE alarm is the only alarm, and disarms it. */
     static void disarm(ApiClient api) {
         AlarmResponse raised = api.maintenance().alarm(AlarmRequest.getDefaultInstance());
         assertThat(raised.getAlarmsList()).singleElement().satisfies(alarm -> {

@@ -38,19 +38,19 @@ import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Leases where any member may be asked, while only the leader keeps their time. */
+/** Lease requests work on every member, although only the leader tracks expiry. */
 @OnEveryServer(Members.ONE)
 @Timeout(300)
-final class LeasesOfAClusterTest {
+final class ClusterLeaseTest {
     private static final int MEMBERS = 3;
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String NO_LEADER = "etcdserver: no leader";
 
     private final ServerKind kind;
     private final Path directory;
     private final Cluster cluster;
 
-    LeasesOfAClusterTest(ServerKind kind) throws IOException {
+    ClusterLeaseTest(ServerKind kind) throws IOException {
         this.kind = kind;
         directory = FreshServer.newDirectory();
         cluster = Cluster.start(kind, directory, MEMBERS);
@@ -70,38 +70,38 @@ final class LeasesOfAClusterTest {
                         .build());
     }
 
-    private static LeaseTimeToLiveRequest withKeys(long lease) {
+    private static LeaseTimeToLiveRequest timeToLiveRequest(long lease) {
         return LeaseTimeToLiveRequest.newBuilder().setID(lease).setKeys(true).build();
     }
 
-    private static boolean lists(ApiClient api, long lease) {
+    private static boolean isListed(ApiClient api, long lease) {
         return api.lease().leaseLeases(LeaseLeasesRequest.getDefaultInstance()).getLeasesList().stream()
                 .anyMatch(listed -> listed.getID() == lease);
     }
 
     @Test
-    void every_member_answers_for_a_lease_that_another_one_has_granted() {
-        for (int granting = 0; granting < MEMBERS; granting++) {
-            long lease = cluster.api(granting).grant(60);
-            String key = "key" + granting;
-            attach(cluster.api((granting + 1) % MEMBERS), key, lease);
-            for (int asked = 0; asked < MEMBERS; asked++) {
-                ApiClient api = cluster.api(asked);
-                LeaseTimeToLiveResponse answer = api.lease().leaseTimeToLive(withKeys(lease));
-                assertThat(answer.getKeysList()).containsExactly(ByteString.copyFromUtf8(key));
-                assertThat(answer.getGrantedTTL()).isEqualTo(60);
-                assertThat(answer.getTTL()).isBetween(40L, 60L);
+    void every_member_serves_a_lease_granted_through_another() {
+        for (int grantor = 0; grantor < MEMBERS; grantor++) {
+            long lease = cluster.api(grantor).grant(60);
+            String key = "key" + grantor;
+            attach(cluster.api((grantor + 1) % MEMBERS), key, lease);
+            for (int member = 0; member < MEMBERS; member++) {
+                ApiClient api = cluster.api(member);
+                LeaseTimeToLiveResponse response = api.lease().leaseTimeToLive(timeToLiveRequest(lease));
+                assertThat(response.getKeysList()).containsExactly(ByteString.copyFromUtf8(key));
+                assertThat(response.getGrantedTTL()).isEqualTo(60);
+                assertThat(response.getTTL()).isBetween(40L, 60L);
                 try (RenewalCall renewals = RenewalCall.open(api)) {
                     assertThat(renewals.renew(lease)).isEqualTo(60);
                 }
-                Await.until("the lease in the list", PATIENCE, () -> lists(api, lease));
+                Await.until("the lease is listed", TIMEOUT, () -> isListed(api, lease));
             }
-            var _ = cluster.api((granting + 2) % MEMBERS)
+            var _ = cluster.api((grantor + 2) % MEMBERS)
                     .lease()
                     .leaseRevoke(LeaseRevokeRequest.newBuilder().setID(lease).build());
-            for (int asked = 0; asked < MEMBERS; asked++) {
-                assertThat(cluster.api(asked).timeToLive(lease)).isEqualTo(-1);
-                try (RenewalCall renewals = RenewalCall.open(cluster.api(asked))) {
+            for (int member = 0; member < MEMBERS; member++) {
+                assertThat(cluster.api(member).timeToLive(lease)).isEqualTo(-1);
+                try (RenewalCall renewals = RenewalCall.open(cluster.api(member))) {
                     assertThat(renewals.renew(lease)).isZero();
                 }
             }
@@ -109,31 +109,31 @@ final class LeasesOfAClusterTest {
     }
 
     @Test
-    void leases_outlive_a_leader_and_end_through_the_next_one() {
+    void leases_survive_a_leader_change_and_expire_under_the_new_leader() {
         int leader = cluster.leader();
         ApiClient api = cluster.api((leader + 1) % MEMBERS);
-        long begunNanos = System.nanoTime();
-        long brief = api.grant(5);
-        attach(api, "brief", brief);
-        long lasting = api.grant(60);
-        Await.until("some time passes", PATIENCE, () -> api.timeToLive(lasting) <= 56);
+        long startNanos = System.nanoTime();
+        long shortLease = api.grant(5);
+        attach(api, "brief", shortLease);
+        long longLease = api.grant(60);
+        Await.until("the TTL has decreased", TIMEOUT, () -> api.timeToLive(longLease) <= 56);
         cluster.server(leader).kill();
         var _ = cluster.leader();
-        long left = api.timeToLive(lasting);
-        // A leader of etcd gives each lease its whole time again.
-        assertThat(left).isBetween(40L, kind == ServerKind.NIGHTJAR ? 58L : 60L);
+        long remainingTtl = api.timeToLive(longLease);
+        // A new etcd leader resets every lease to its full TTL.
+        assertThat(remainingTtl).isBetween(40L, kind == ServerKind.NIGHTJAR ? 58L : 60L);
         Await.until(
-                "the end of the brief lease",
-                PATIENCE,
+                "the short lease expires",
+                TIMEOUT,
                 () -> api.kv().range(key("brief")).getCount() == 0);
-        assertThat(System.nanoTime() - begunNanos)
+        assertThat(System.nanoTime() - startNanos)
                 .isGreaterThanOrEqualTo(Duration.ofSeconds(5).toNanos());
-        assertThat(api.timeToLive(lasting)).isPositive();
+        assertThat(api.timeToLive(longLease)).isPositive();
     }
 
     @Test
     void a_paused_leader_does_not_expire_a_lease_that_its_successor_has_renewed() {
-        Assumptions.assumeTrue(kind.isNightjar()); // etcd does
+        Assumptions.assumeTrue(kind.isNightjar()); // etcd expires the lease
         Duration ttl = Duration.ofSeconds(5);
         int paused = cluster.leader();
         List<ApiClient> others = List.of(cluster.api((paused + 1) % MEMBERS), cluster.api((paused + 2) % MEMBERS));
@@ -141,22 +141,22 @@ final class LeasesOfAClusterTest {
         long lease = cluster.api(paused).grant(ttl.toSeconds());
         long grantedNanos = System.nanoTime();
         cluster.server(paused).halt();
-        Await.until("a successor", PATIENCE, () -> others.stream().anyMatch(LeasesOfAClusterTest::leads));
-        ApiClient successor = leads(others.getFirst()) ? others.getFirst() : others.getLast();
+        Await.until("a new leader is elected", TIMEOUT, () -> others.stream().anyMatch(ClusterLeaseTest::isLeader));
+        ApiClient successor = isLeader(others.getFirst()) ? others.getFirst() : others.getLast();
         long sentNanos = System.nanoTime();
         try (RenewalCall renewals = RenewalCall.open(successor)) {
             assertThat(renewals.renew(lease)).isEqualTo(ttl.toSeconds());
         }
         Await.until(
-                "the original deadline",
-                PATIENCE,
+                "the original deadline passes",
+                TIMEOUT,
                 () -> System.nanoTime() - grantedNanos > ttl.plusMillis(300).toNanos());
         cluster.server(paused).resume();
-        Await.until("the end of the lease", PATIENCE, () -> successor.timeToLive(lease) == -1);
+        Await.until("the lease expires", TIMEOUT, () -> successor.timeToLive(lease) == -1);
         assertThat(Duration.ofNanos(System.nanoTime() - sentNanos)).isGreaterThanOrEqualTo(ttl);
     }
 
-    private static boolean leads(ApiClient api) {
+    private static boolean isLeader(ApiClient api) {
         StatusResponse status = api.maintenance().status(StatusRequest.getDefaultInstance());
         return status.getLeader() == status.getHeader().getMemberId();
     }
@@ -165,37 +165,38 @@ final class LeasesOfAClusterTest {
         return RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8(name)).build();
     }
 
-    /** So that clients know to go elsewhere. */
+    /** The error lets clients fail over to another member. */
     @Test
-    void a_member_without_a_leader_says_so() {
+    void member_without_a_leader_fails_with_no_leader() {
         int leader = cluster.leader();
-        int alone = (leader + 1) % MEMBERS;
-        ApiClient api = cluster.api(alone);
+        int survivor = (leader + 1) % MEMBERS;
+        ApiClient api = cluster.api(survivor);
         long lease = api.grant(300);
-        Metadata wanting = new Metadata();
-        wanting.put(Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER), "true");
-        try (WatchCall bound = WatchCall.open(api, wanting);
-                WatchCall free = WatchCall.open(api);
+        Metadata requireLeader = new Metadata();
+        requireLeader.put(Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER), "true");
+        try (WatchCall leaderWatch = WatchCall.open(api, requireLeader);
+                WatchCall plainWatch = WatchCall.open(api);
                 RenewalCall renewals = RenewalCall.open(api)) {
-            var _ = bound.created(WatchCall.key("key"));
-            var _ = free.created(WatchCall.key("key"));
+            var _ = leaderWatch.created(WatchCall.key("key"));
+            var _ = plainWatch.created(WatchCall.key("key"));
             cluster.server((leader + 2) % MEMBERS).kill();
             cluster.server(leader).kill();
             renewals.send(lease);
-            ListenableFuture<LeaseTimeToLiveResponse> time = api.asyncLease().leaseTimeToLive(withKeys(lease));
-            assertNoLeader(bound.end());
-            try (WatchCall late = WatchCall.open(api, wanting)) {
-                assertNoLeader(late.end());
+            ListenableFuture<LeaseTimeToLiveResponse> timeToLive =
+                    api.asyncLease().leaseTimeToLive(timeToLiveRequest(lease));
+            assertNoLeader(leaderWatch.end());
+            try (WatchCall lateWatch = WatchCall.open(api, requireLeader)) {
+                assertNoLeader(lateWatch.end());
             }
-            assertThat(lists(api, lease)).isTrue();
+            assertThat(isListed(api, lease)).isTrue();
             assertNoLeader(renewals.end());
-            assertThat(time)
-                    .failsWithin(PATIENCE)
+            assertThat(timeToLive)
+                    .failsWithin(TIMEOUT)
                     .withThrowableOfType(ExecutionException.class)
                     .havingCause()
                     .isInstanceOf(StatusRuntimeException.class)
                     .withMessageEndingWith(NO_LEADER);
-            assertThat(free.nextWithin(Duration.ZERO)).isEmpty();
+            assertThat(plainWatch.nextWithin(Duration.ZERO)).isEmpty();
         }
     }
 

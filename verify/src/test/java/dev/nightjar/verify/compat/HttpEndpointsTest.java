@@ -21,47 +21,50 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** What load balancers, probes and browsers are answered: one line for each request, as etcd answers it. */
+/** The health, probe and version endpoints respond like etcd's. Each expected line is one request and its response. */
 @OnEveryServer
-class HttpPagesTest {
-    private static final String CROSS_ORIGIN = "access-control-allow-origin";
+class HttpEndpointsTest {
+    private static final String CORS_HEADER = "access-control-allow-origin";
 
     @RegisterExtension
     final FreshServer fresh;
 
-    HttpPagesTest(ServerKind kind) {
+    HttpEndpointsTest(ServerKind kind) {
         fresh = new FreshServer(kind);
     }
 
-    /** Status, type, allowed method and body; the lines of the body in order, as etcd shuffles them. */
-    private String ask(HttpClient client, String request) throws Exception {
-        String[] words = request.split(" ", -1);
-        HttpResponse<String> answer = client.send(
-                HttpRequest.newBuilder(URI.create("http://" + fresh.server().endpoint() + words[1]))
-                        .method(words[0], HttpRequest.BodyPublishers.noBody())
+    /**
+     * Returns status, content type, allowed method and body as one line. Body lines are sorted because etcd's order is
+     * random.
+     */
+    private String send(HttpClient client, String request) throws Exception {
+        String[] parts = request.split(" ", -1);
+        HttpResponse<String> response = client.send(
+                HttpRequest.newBuilder(URI.create("http://" + fresh.server().endpoint() + parts[1]))
+                        .method(parts[0], HttpRequest.BodyPublishers.noBody())
                         .build(),
                 HttpResponse.BodyHandlers.ofString());
-        assertThat(answer.headers().firstValue(CROSS_ORIGIN)).as(request).contains("*");
-        String body = Arrays.stream(answer.body().split("\n", -1)).sorted().collect(Collectors.joining("|"));
-        return request + ": " + answer.statusCode() + " "
-                + answer.headers().firstValue("content-type").orElse("").replace("; charset=utf-8", "")
-                + answer.headers().firstValue("allow").map(" allow "::concat).orElse("") + " " + body + "\n";
+        assertThat(response.headers().firstValue(CORS_HEADER)).as(request).contains("*");
+        String body = Arrays.stream(response.body().split("\n", -1)).sorted().collect(Collectors.joining("|"));
+        return request + ": " + response.statusCode() + " "
+                + response.headers().firstValue("content-type").orElse("").replace("; charset=utf-8", "")
+                + response.headers().firstValue("allow").map(" allow "::concat).orElse("") + " " + body + "\n";
     }
 
-    private void answers(String expected) throws Exception {
-        StringBuilder answers = new StringBuilder();
+    private void responses(String expected) throws Exception {
+        StringBuilder responses = new StringBuilder();
         try (HttpClient client =
                 HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
             for (String line : expected.lines().toList()) {
-                answers.append(ask(client, line.substring(0, line.indexOf(": "))));
+                responses.append(send(client, line.substring(0, line.indexOf(": "))));
             }
         }
-        assertThat(answers.toString()).isEqualTo(expected);
+        assertThat(responses.toString()).isEqualTo(expected);
     }
 
     @Test
-    void a_healthy_server_answers_like_etcd() throws Exception {
-        answers("""
+    void healthy_server_responds_like_etcd() throws Exception {
+        responses("""
                 GET /health: 200 text/plain {"health":"true","reason":""}
                 GET /health?serializable=true&exclude=NOSPACE: 200 text/plain {"health":"true","reason":""}
                 POST /health: 405 text/plain allow GET |Method Not Allowed
@@ -79,14 +82,14 @@ class HttpPagesTest {
     }
 
     @Test
-    void an_alarm_is_told_where_it_matters() throws Exception {
+    void alarm_fails_health_and_readyz_but_not_livez() throws Exception {
         var _ = fresh.api()
                 .maintenance()
                 .alarm(AlarmRequest.newBuilder()
                         .setAction(AlarmAction.ACTIVATE)
                         .setAlarm(AlarmType.CORRUPT)
                         .build());
-        answers("""
+        responses("""
                 GET /health: 503 text/plain |{"health":"false","reason":"ALARM CORRUPT"}
                 GET /health?exclude=CORRUPT: 200 text/plain {"health":"true","reason":""}
                 GET /livez: 200 text/plain |ok

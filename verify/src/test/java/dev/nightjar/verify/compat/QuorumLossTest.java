@@ -30,15 +30,15 @@ import java.util.concurrent.Future;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What the last of three members answers while the other two are down, and what becomes of its watches. */
+/** Requests and watches on the last of three members while the other two are down. */
 @OnEveryServer(Members.ONE)
-class LostMajorityTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+class QuorumLossTest {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private final Path directory;
     private final Cluster cluster;
 
-    LostMajorityTest(ServerKind kind) throws IOException {
+    QuorumLossTest(ServerKind kind) throws IOException {
         directory = FreshServer.newDirectory();
         cluster = Cluster.start(kind, directory, 3);
     }
@@ -49,67 +49,67 @@ class LostMajorityTest {
         FreshServer.deleteTree(directory);
     }
 
-    private static Metadata wantingLeader() {
+    private static Metadata requireLeaderMetadata() {
         Metadata metadata = new Metadata();
         metadata.put(Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER), "true");
         return metadata;
     }
 
     @Test
-    void who_has_led_shows_what_it_has_and_promises_nothing() throws Exception {
-        int last = cluster.leader();
-        ApiClient api = cluster.api(last);
-        ApiClient demanding = api.with(MetadataUtils.newAttachHeadersInterceptor(wantingLeader()));
+    void former_leader_serves_only_local_reads_and_keeps_its_watches() throws Exception {
+        int survivor = cluster.leader();
+        ApiClient api = cluster.api(survivor);
+        ApiClient requireLeader = api.with(MetadataUtils.newAttachHeadersInterceptor(requireLeaderMetadata()));
         long revision = api.put("a", "1");
         try (WatchCall watch = WatchCall.open(api)) {
             var _ = watch.created(WatchCall.key("a"));
-            int first = (last + 1) % 3;
+            int first = (survivor + 1) % 3;
             cluster.server(first).kill();
-            cluster.server((last + 2) % 3).kill();
+            cluster.server((survivor + 2) % 3).kill();
 
-            Map<String, List<String>> answers = ask(
+            Map<String, List<String>> responses = sendAll(
                     api,
                     "range key: \"a\"",
                     "put key: \"a\"",
                     "txn success { request_range { key: \"a\" } }",
                     "grant TTL: 100",
                     "alarm");
-            assertThat(answers.values()).containsOnly(List.of("! UNAVAILABLE etcdserver: request timed out"));
-            assertThat(new ScriptClient(api).answer("range key: \"a\" serializable: true"))
+            assertThat(responses.values()).containsOnly(List.of("! UNAVAILABLE etcdserver: request timed out"));
+            assertThat(new ScriptClient(api).send("range key: \"a\" serializable: true"))
                     .contains("= count: 1");
             assertThat(api.maintenance()
                             .status(StatusRequest.getDefaultInstance())
                             .getErrorsList())
                     .containsExactly("etcdserver: no leader");
 
-            assertThat(new ScriptClient(demanding).answer("range key: \"a\" serializable: true"))
+            assertThat(new ScriptClient(requireLeader).send("range key: \"a\" serializable: true"))
                     .containsExactly("! UNAVAILABLE etcdserver: no leader");
 
             cluster.server(first).start();
             Await.until(
-                    "a majority",
-                    PATIENCE,
+                    "the quorum is restored",
+                    TIMEOUT,
                     () -> !new ScriptClient(api)
-                            .answer("put key: \"a\" value: \"2\"")
+                            .send("put key: \"a\" value: \"2\"")
                             .getFirst()
                             .startsWith("!"));
             assertThat(watch.next().getEvents(0).getKv().getModRevision()).isGreaterThan(revision);
         }
     }
 
-    /** All at once, as each may wait for as long as a request may take. */
-    private static Map<String, List<String>> ask(ApiClient api, String... requests)
+    /** Sends the requests concurrently, because each may block until the request timeout. */
+    private static Map<String, List<String>> sendAll(ApiClient api, String... requests)
             throws InterruptedException, ExecutionException {
-        Map<String, Future<List<String>>> asked = new TreeMap<>();
+        Map<String, Future<List<String>>> futures = new TreeMap<>();
         try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
             for (String request : requests) {
-                asked.put(request, threads.submit(() -> new ScriptClient(api).answer(request)));
+                futures.put(request, threads.submit(() -> new ScriptClient(api).send(request)));
             }
         }
-        Map<String, List<String>> answers = new TreeMap<>();
-        for (var one : asked.entrySet()) {
-            answers.put(one.getKey(), one.getValue().get());
+        Map<String, List<String>> responses = new TreeMap<>();
+        for (var entry : futures.entrySet()) {
+            responses.put(entry.getKey(), entry.getValue().get());
         }
-        return answers;
+        return responses;
     }
 }
