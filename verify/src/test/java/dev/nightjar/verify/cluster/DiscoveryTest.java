@@ -128,13 +128,13 @@ final class DiscoveryTest {
     @Test
     void member_authenticates_with_a_client_certificate() throws Exception {
         CertificateFiles files = new CertificateFiles(directory);
-        String certificate = files.certificate("anybody").toString();
-        String key = files.key("anybody").toString();
+        String certificate = files.certificate("client").toString();
+        String key = files.key("client").toString();
         String caFile = files.authority().toString();
         List<String> flags = List.of("--cert-file=" + certificate, "--key-file=" + key, "--trusted-ca-file=" + caFile);
         try (ServerUnderTest secure = kind.on(directory.resolve("secure"), flags)) {
             secure.start();
-            try (ApiClient client = new ApiClient(secure.endpoint(), files.client("anybody"))) {
+            try (ApiClient client = new ApiClient(secure.endpoint(), files.client("client"))) {
                 client.put("/_etcd/registry/t/_config/size", "1");
             }
             String[] tlsFlags = {

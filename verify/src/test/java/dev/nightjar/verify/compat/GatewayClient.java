@@ -44,11 +44,11 @@ final class GatewayClient {
     List<String> send(String line) {
         String[] parts = line.split(" ", 3);
         HttpResponse<String> response = ServerHttp.send(endpoint, parts[0], parts[1], parts.length < 3 ? "" : parts[2]);
-        List<String> send = new ArrayList<>();
-        send.add("= " + response.statusCode() + " "
+        List<String> lines = new ArrayList<>();
+        lines.add("= " + response.statusCode() + " "
                 + response.headers().firstValue("content-type").orElse("-"));
-        response.body().lines().forEach(json -> send.add("= " + normalize(json)));
-        return send;
+        response.body().lines().forEach(json -> lines.add("= " + normalize(json)));
+        return lines;
     }
 
     private static String normalize(String json) {

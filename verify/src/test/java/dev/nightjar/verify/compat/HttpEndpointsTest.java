@@ -51,7 +51,7 @@ class HttpEndpointsTest {
                 + response.headers().firstValue("allow").map(" allow "::concat).orElse("") + " " + body + "\n";
     }
 
-    private void responses(String expected) throws Exception {
+    private void assertResponses(String expected) throws Exception {
         StringBuilder responses = new StringBuilder();
         try (HttpClient client =
                 HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
@@ -64,7 +64,7 @@ class HttpEndpointsTest {
 
     @Test
     void healthy_server_responds_like_etcd() throws Exception {
-        responses("""
+        assertResponses("""
                 GET /health: 200 text/plain {"health":"true","reason":""}
                 GET /health?serializable=true&exclude=NOSPACE: 200 text/plain {"health":"true","reason":""}
                 POST /health: 405 text/plain allow GET |Method Not Allowed
@@ -89,7 +89,7 @@ class HttpEndpointsTest {
                         .setAction(AlarmAction.ACTIVATE)
                         .setAlarm(AlarmType.CORRUPT)
                         .build());
-        responses("""
+        assertResponses("""
                 GET /health: 503 text/plain |{"health":"false","reason":"ALARM CORRUPT"}
                 GET /health?exclude=CORRUPT: 200 text/plain {"health":"true","reason":""}
                 GET /livez: 200 text/plain |ok

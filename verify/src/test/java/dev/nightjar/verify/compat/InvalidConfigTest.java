@@ -44,7 +44,7 @@ final class InvalidConfigTest {
     }
 
     /** The exit code and error output of a process. */
-    private record Exit(int code, String words) {}
+    private record Exit(int code, String output) {}
 
     @ParameterizedTest
     @CsvSource(
@@ -111,8 +111,9 @@ final class InvalidConfigTest {
                 "ETCD_NAME=x --name=y | 1 | conflicting environment variable is shadowed by corresponding command-line flag"
                         + " (either unset environment variable or disable flag))",
             })
-    void invalid_flag_or_environment_variable_is_rejected(String words, int code, String reason) throws IOException {
-        assertExit(List.of(words.split(" ", -1)), code, reason);
+    void invalid_flag_or_environment_variable_is_rejected(String commandLine, int code, String reason)
+            throws IOException {
+        assertExit(List.of(commandLine.split(" ", -1)), code, reason);
     }
 
     @ParameterizedTest
@@ -135,20 +136,20 @@ final class InvalidConfigTest {
         assertExit(List.of("--config-file=" + file), 1, reason);
     }
 
-    private void assertExit(List<String> words, int code, String reason) throws IOException {
+    private void assertExit(List<String> tokens, int code, String reason) throws IOException {
         List<String> arguments = new ArrayList<>();
         Map<String, String> environment = new HashMap<>();
-        for (String word : words) {
-            if (VARIABLE.matcher(word).matches()) {
-                int equals = word.indexOf('=');
-                environment.put(word.substring(0, equals), word.substring(equals + 1));
+        for (String token : tokens) {
+            if (VARIABLE.matcher(token).matches()) {
+                int equals = token.indexOf('=');
+                environment.put(token.substring(0, equals), token.substring(equals + 1));
             } else {
-                arguments.add(word);
+                arguments.add(token);
             }
         }
         Exit exit = kind.isEtcd() ? etcd(arguments, environment) : nightjar(CommandLine.read(arguments, environment));
-        assertThat(exit.words()).contains(reason);
-        assertThat(exit.code()).as(exit.words()).isEqualTo(code);
+        assertThat(exit.output()).contains(reason);
+        assertThat(exit.code()).as(exit.output()).isEqualTo(code);
     }
 
     /** Maps a parse result to the exit code and message that the launcher would produce. */

@@ -20,10 +20,10 @@ import org.junit.jupiter.api.DynamicTest;
 /**
  * Replays or records a directory of scripts, each as a dynamic test with its own server.
  *
- * @param folder resource directory of the scripts
- * @param player creates the client that sends the requests
+ * @param scriptDirectory resource directory of the scripts
+ * @param clientFactory creates the client that sends the requests
  */
-record ScriptRunner(String directory, ClientFactory clientFactory) {
+record ScriptRunner(String scriptDirectory, ClientFactory clientFactory) {
 
     /** Creates the client for one script. */
     interface ClientFactory {
@@ -32,13 +32,13 @@ record ScriptRunner(String directory, ClientFactory clientFactory) {
     }
 
     Stream<DynamicTest> on(ServerKind kind) {
-        return Script.readAll(directory).stream()
+        return Script.readAll(scriptDirectory).stream()
                 .map(script -> DynamicTest.dynamicTest(kind + " " + script.name(), () -> replay(script, kind)));
     }
 
     /** Returns tests that rewrite the scripts with etcd's current responses. */
     Stream<DynamicTest> record() {
-        return Script.readAll(this.directory).stream()
+        return Script.readAll(scriptDirectory).stream()
                 .map(script -> DynamicTest.dynamicTest("record " + script.name(), () -> {
                     Path directory = FreshServer.newDirectory();
                     try (var server = startServer(ServerKind.ETCD, directory);

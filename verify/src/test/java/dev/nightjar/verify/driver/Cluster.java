@@ -99,10 +99,10 @@ public final class Cluster implements AutoCloseable {
     }
 
     private PeerUrls allocatePeerUrls(int member) {
-        int urls = Ports.free();
-        int advertised = links == null ? urls : links.openProxy(member, urls);
+        int port = Ports.free();
+        int advertised = links == null ? port : links.openProxy(member, port);
         String host = flags.contains("--peer-auto-tls") ? "https://127.0.0.1:" : "http://127.0.0.1:";
-        return new PeerUrls(host + urls, host + advertised);
+        return new PeerUrls(host + port, host + advertised);
     }
 
     private void addMember(PeerUrls urls, String initialCluster, String state) {
@@ -283,8 +283,8 @@ public final class Cluster implements AutoCloseable {
 
     @Override
     public void close() {
-        handles.forEach(
-                handle -> handle.disk.ifPresent(SmallDisk::repair)); // a process blocked on a frozen disk cannot exit
+        // A process blocked on a frozen disk cannot exit.
+        handles.forEach(handle -> handle.disk.ifPresent(SmallDisk::repair));
         for (MemberHandle handle : handles) {
             handle.api.close();
             handle.server.close();

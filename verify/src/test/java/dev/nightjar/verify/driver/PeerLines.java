@@ -65,10 +65,10 @@ public final class PeerLines implements AutoCloseable {
     /** Opens a proxy to a member that listens on {@code peerPort} and returns the proxy's port. */
     synchronized int openProxy(int member, int peerPort) {
         try {
-            ServerSocket port = new ServerSocket(Ports.free(), 50, InetAddress.getLoopbackAddress());
-            listeners.add(port);
-            Thread.ofVirtual().name("peer-link-" + member).start(() -> accept(port, member, peerPort));
-            return port.getLocalPort();
+            ServerSocket listener = new ServerSocket(Ports.free(), 50, InetAddress.getLoopbackAddress());
+            listeners.add(listener);
+            Thread.ofVirtual().name("peer-link-" + member).start(() -> accept(listener, member, peerPort));
+            return listener.getLocalPort();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -119,10 +119,10 @@ public final class PeerLines implements AutoCloseable {
         }
     }
 
-    private void accept(ServerSocket port, int to, int peerPort) {
+    private void accept(ServerSocket listener, int to, int peerPort) {
         try {
             while (true) {
-                Socket client = port.accept();
+                Socket client = listener.accept();
                 sockets.add(client);
                 Thread.ofVirtual().start(() -> connect(client, to, peerPort));
             }
@@ -165,7 +165,7 @@ public final class PeerLines implements AutoCloseable {
             String socket = ProcessSockets.clientSocketName(client).orElse("");
             for (int i = 0; i < members.size(); i++) {
                 if (members.get(i).isAlive()
-                        && ProcessSockets.isOwnedBy(members.get(i).pid(), socket)) {
+                        && ProcessSockets.hasSocket(members.get(i).pid(), socket)) {
                     return i;
                 }
             }
@@ -233,9 +233,9 @@ public final class PeerLines implements AutoCloseable {
     @Override
     public void close() {
         synchronized (this) {
-            for (ServerSocket port : listeners) {
+            for (ServerSocket listener : listeners) {
                 try {
-                    port.close();
+                    listener.close();
                 } catch (IOException e) {
                     throw new UncheckedIOException(e);
                 }
@@ -284,7 +284,7 @@ public final class PeerLines implements AutoCloseable {
         }
 
         /** Returns whether the process has the socket open. */
-        static boolean isOwnedBy(long pid, String socket) throws IOException {
+        static boolean hasSocket(long pid, String socket) throws IOException {
             try (Stream<Path> open = Files.list(Path.of("/proc/" + pid + "/fd"))) {
                 return open.anyMatch(file -> isLinkTo(file, socket));
             }
