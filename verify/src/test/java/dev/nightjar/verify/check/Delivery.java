@@ -7,12 +7,12 @@ package dev.nightjar.verify.check;
 import dev.nightjar.api.mvccpb.Event;
 import java.util.List;
 
-/** One thing that a watch told its client; a value. */
+/** A complete response to one watch, as seen by the client. */
 public sealed interface Delivery {
-    /** The watch was accepted; it begins after {@code revision} unless it asked for a start. */
+    /** The watch was created. Unless it has a start revision, it starts after {@code revision}. */
     record Created(long revision) implements Delivery {}
 
-    /** One response with events, its fragments joined. */
+    /** A response with events, after its fragments have been merged. */
     record Events(long headerRevision, List<Event> events) implements Delivery {
         long firstRevision() {
             return events.getFirst().getKv().getModRevision();
@@ -23,9 +23,9 @@ public sealed interface Delivery {
         }
     }
 
-    /** Everything up to {@code revision} has been told. */
+    /** A progress notification: all events up to {@code revision} have been delivered. */
     record Progress(long revision) implements Delivery {}
 
-    /** The watch is over; {@code compactRevision} is 0 unless a compaction ended it. */
+    /** The watch was canceled. {@code compactRevision} is 0 unless the cause was a compaction. */
     record Canceled(long compactRevision) implements Delivery {}
 }

@@ -20,10 +20,10 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What happened to a store, one revision after the other, told by those who wrote: a model that is replayed to know
- * every event with its full content and its previous key-value. Not thread safe.
+ * A model of the store's revision history. Replaying the clients' writes yields every expected event, including its
+ * previous key-value. Not thread-safe.
  *
- * <p>A fresh store is at revision 1, so the first transaction makes revision 2:
+ * <p>An empty store is at revision 1, so the first transaction creates revision 2:
  *
  * <pre>
  * history.apply(2, put("a", "x"));               PUT a=x     create 2, version 1
@@ -37,17 +37,17 @@ public final class History {
     private final Map<Long, Map<ByteString, List<Event>>> byKey = new HashMap<>();
     private long compactedRevision;
 
-    /** The newest revision. */
+    /** Returns the current revision. */
     public long revision() {
         return revisions.isEmpty() ? 1 : revisions.lastKey();
     }
 
-    /** The highest revision that a compaction was accepted for, 0 before the first. */
+    /** Returns the highest compacted revision, or 0 if there has been no compaction. */
     public long compactedRevision() {
         return compactedRevision;
     }
 
-    /** Notes an accepted compaction: what lies below may be missing from now on. */
+    /** Records a successful compaction, after which the server may discard events below {@code revision}. */
     public void compacted(long revision) {
         compactedRevision = Math.max(compactedRevision, revision);
     }
@@ -56,14 +56,18 @@ public final class History {
         apply(revision, Arrays.asList(operations));
     }
 
-    /** Replays the transaction that made {@code revision}, which must be the next one and must change something. */
+    /**
+     * Applies the transaction that created {@code revision}.
+     *
+     * @throws IllegalArgumentException if {@code revision} is not the next revision, or the transaction changes nothing
+     */
     public void apply(long revision, List<Operation> operations) {
         if (revision != revision() + 1) {
             throw new IllegalArgumentException("revision " + revision + " after " + revision());
         }
         List<Event> events = preview(operations);
         if (events.isEmpty()) {
-            throw new IllegalArgumentException("revision " + revision + " by a transaction that changes nothing");
+            throw new IllegalArgumentException("revision " + revision + ": the transaction changes nothing");
         }
         for (Event event : events) {
             KeyValue kv = event.getKv();
@@ -76,7 +80,7 @@ public final class History {
         revisions.put(revision, events);
     }
 
-    /** The events that a transaction would make as the next revision; none if it would change nothing. */
+    /** Returns the events that a transaction would produce at the next revision, without applying it. */
     public List<Event> preview(List<Operation> operations) {
         long revision = revision() + 1;
         List<Event> events = new ArrayList<>();
@@ -89,15 +93,15 @@ public final class History {
                     events.add(event);
                 }
                 case Operation.Delete(KeyRange range) -> {
-                    SortedMap<ByteString, KeyValue> now = new TreeMap<>(live);
+                    SortedMap<ByteString, KeyValue> visible = new TreeMap<>(live);
                     changed.forEach((key, kv) -> {
                         if (kv == null) {
-                            now.remove(key);
+                            visible.remove(key);
                         } else {
-                            now.put(key, kv);
+                            visible.put(key, kv);
                         }
                     });
-                    now.values().stream()
+                    visible.values().stream()
                             .filter(kv -> range.contains(kv.getKey()))
                             .forEach(kv -> {
                                 changed.put(kv.getKey(), null);
@@ -133,18 +137,21 @@ public final class History {
                 .build();
     }
 
-    /** Lets go of all revisions but the newest; what exists stays known, and history goes on. */
+    /**
+     * Discards the events of all revisions but the current one. Live keys are retained, so further transactions can be
+     * applied.
+     */
     public void forget() {
         revisions.headMap(revision()).clear();
         byKey.clear();
     }
 
-    /** The events of one revision, in order, each with its previous key-value. */
+    /** Returns the events of a revision in order, with their previous key-values. */
     public List<Event> at(long revision) {
         return revisions.getOrDefault(revision, List.of());
     }
 
-    /** The events of one revision that are about one key, of which a revision may have very many. */
+    /** Returns the events of a revision for one key. Uses an index, because a revision can have very many events. */
     List<Event> at(long revision, ByteString key) {
         return byKey.computeIfAbsent(
                         revision,
@@ -154,18 +161,18 @@ public final class History {
                 .getOrDefault(key, List.of());
     }
 
-    /** The events of the revisions {@code from} to {@code to}, both included, that fit. */
-    public List<Event> between(long from, long to, Predicate<Event> wanted) {
+    /** Returns the matching events of revisions {@code from} to {@code to}, inclusive. */
+    public List<Event> between(long from, long to, Predicate<Event> filter) {
         if (from > to) {
             return List.of();
         }
         return revisions.subMap(from, true, to, true).values().stream()
                 .flatMap(List::stream)
-                .filter(wanted)
+                .filter(filter)
                 .toList();
     }
 
-    /** What exists at the newest revision, by key. */
+    /** Returns a copy of the key-values at the current revision. */
     public SortedMap<ByteString, KeyValue> live() {
         return new TreeMap<>(live);
     }

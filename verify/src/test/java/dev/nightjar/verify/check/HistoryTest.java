@@ -15,12 +15,12 @@ class HistoryTest {
     private final History history = new History();
 
     @Test
-    void a_key_keeps_its_create_revision_and_counts_its_versions_until_it_is_deleted() {
+    void key_keeps_create_revision_and_increments_version_until_deleted() {
         history.apply(2, Operation.put("a", "x"));
         history.apply(3, Operation.put("a", "y"));
         history.apply(4, Operation.delete("a"));
         history.apply(5, Operation.put("a", "z"));
-        assertThat(texts())
+        assertThat(formattedEvents())
                 .containsExactly(
                         "PUT a=x c2 m2 v1",
                         "PUT a=y c2 m3 v2 prev a=x c2 m2 v1",
@@ -30,27 +30,27 @@ class HistoryTest {
     }
 
     @Test
-    void a_transaction_sees_its_own_earlier_steps() {
+    void transaction_sees_its_own_earlier_operations() {
         history.apply(2, Operation.put("b", "1"));
-        KeyRange everything = new KeyRange(ByteString.copyFromUtf8("a"), ByteString.copyFrom(new byte[] {0}));
-        history.apply(3, List.of(Operation.put("c", "2"), new Operation.Delete(everything), Operation.delete("b")));
-        assertThat(texts().subList(1, 4))
+        KeyRange fromA = new KeyRange(ByteString.copyFromUtf8("a"), ByteString.copyFrom(new byte[] {0}));
+        history.apply(3, List.of(Operation.put("c", "2"), new Operation.Delete(fromA), Operation.delete("b")));
+        assertThat(formattedEvents().subList(1, 4))
                 .containsExactly("PUT c=2 c3 m3 v1", "DELETE b m3 prev b=1 c2 m2 v1", "DELETE c m3 prev c=2 c3 m3 v1");
     }
 
     @Test
-    void a_transaction_that_changes_nothing_makes_no_revision() {
+    void transaction_without_changes_creates_no_revision() {
         assertThat(history.preview(List.of(Operation.delete("a")))).isEmpty();
         assertThatThrownBy(() -> history.apply(2, Operation.delete("a"))).hasMessageContaining("changes nothing");
     }
 
     @Test
-    void revisions_have_no_gap() {
+    void revision_gap_is_rejected() {
         assertThatThrownBy(() -> history.apply(3, Operation.put("a", "x"))).hasMessageContaining("revision 3 after 1");
     }
 
     @Test
-    void goes_on_after_it_forgot_what_was() {
+    void trimming_discards_old_events_and_retains_live_keys() {
         history.apply(2, Operation.put("a", "x"));
         history.apply(3, Operation.put("b", "x"));
         history.forget();
@@ -71,7 +71,7 @@ class HistoryTest {
         assertThat(range.contains(ByteString.copyFromUtf8("A"))).isFalse();
     }
 
-    private List<String> texts() {
+    private List<String> formattedEvents() {
         return history.between(0, history.revision(), _ -> true).stream()
                 .map(WireText::of)
                 .toList();

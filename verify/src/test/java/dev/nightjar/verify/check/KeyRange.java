@@ -8,8 +8,8 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 
 /**
- * The keys that a request speaks of; a value. An empty end means one key, an end of one zero byte every key from
- * {@code key} on.
+ * A key range in etcd's convention: an empty {@code end} selects the single key, and an {@code end} of one zero byte
+ * selects all keys from {@code key} onwards.
  */
 public record KeyRange(ByteString key, ByteString end) {
     private static final ByteString ZERO = ByteString.copyFrom(new byte[] {0});

@@ -12,10 +12,11 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * What clients observed of leases and of one lock. Times are {@link System#nanoTime} values of one JVM. Thread-safe.
+ * Checks client observations of leases and of one lock. Times are {@link System#nanoTime} values of one JVM.
+ * Thread-safe.
  *
- * <p>A lease is <em>guaranteed</em> until its TTL has passed since the latest acknowledged grant or renewal was sent, or
- * until its owner sends a revocation. Two rules follow:
+ * <p>A lease is <em>guaranteed</em> until its TTL has passed since the latest acknowledged grant or renewal was sent,
+ * or until its owner sends a revocation. Two rules follow:
  *
  * <ul>
  *   <li>No client observes the end of a lease while it is guaranteed.
@@ -34,20 +35,24 @@ public final class LeaseHistory {
     private static final class Lease {
         private final long id;
         private long renewedUntil;
-        private long revoked = Long.MAX_VALUE;
-        private long ended = Long.MAX_VALUE;
-        private long locked = Long.MAX_VALUE;
+        private long revokedAt = Long.MAX_VALUE;
+        private long endedAt = Long.MAX_VALUE;
+        private long lockedAt = Long.MAX_VALUE;
 
         Lease(long id) {
             this.id = id;
         }
 
         long guaranteedUntil() {
-            return Math.min(renewedUntil, revoked);
+            return Math.min(renewedUntil, revokedAt);
         }
     }
 
-    /** @param originNanos no later than any time that is recorded */
+    /**
+     * Creates an empty history.
+     *
+     * @param originNanos a time no later than any that will be recorded
+     */
     public LeaseHistory(long originNanos) {
         this.originNanos = originNanos;
     }
@@ -61,35 +66,35 @@ public final class LeaseHistory {
 
     /** Records that the owner is about to revoke a lease. */
     public synchronized void revoking(long id, long nanos) {
-        lease(id).revoked = nanos - originNanos;
+        lease(id).revokedAt = nanos - originNanos;
     }
 
     /** Records a response or event that shows that a lease no longer exists. */
     public synchronized void ended(long id, long observedNanos) {
         Lease lease = lease(id);
-        lease.ended = Math.min(lease.ended, observedNanos - originNanos);
+        lease.endedAt = Math.min(lease.endedAt, observedNanos - originNanos);
     }
 
     /** Records the response to a Lock call that was made with this lease. */
     public synchronized void locked(long id, long observedNanos) {
-        lease(id).locked = observedNanos - originNanos;
+        lease(id).lockedAt = observedNanos - originNanos;
     }
 
     private Lease lease(long id) {
         return leases.computeIfAbsent(id, Lease::new);
     }
 
-    /** The number of leases that were seen to end without a revocation. */
+    /** Returns the number of leases that were observed to end without a revocation. */
     public synchronized long expirations() {
         return leases.values().stream()
-                .filter(lease -> lease.ended < lease.revoked)
+                .filter(lease -> lease.endedAt < lease.revokedAt)
                 .count();
     }
 
-    /** The number of times that the lock was acquired. */
+    /** Returns the number of times that the lock was acquired. */
     public synchronized long acquisitions() {
         return leases.values().stream()
-                .filter(lease -> lease.locked != Long.MAX_VALUE)
+                .filter(lease -> lease.lockedAt != Long.MAX_VALUE)
                 .count();
     }
 
@@ -97,22 +102,22 @@ public final class LeaseHistory {
     public synchronized List<String> violations() {
         List<String> violations = new ArrayList<>();
         for (Lease lease : leases.values()) {
-            if (lease.ended < lease.guaranteedUntil()) {
+            if (lease.endedAt < lease.guaranteedUntil()) {
                 violations.add("lease %x ended %d ms early, at %d ms"
-                        .formatted(lease.id, millis(lease.guaranteedUntil() - lease.ended), millis(lease.ended)));
+                        .formatted(lease.id, millis(lease.guaranteedUntil() - lease.endedAt), millis(lease.endedAt)));
             }
         }
         List<Lease> holders = leases.values().stream()
-                .filter(lease -> lease.locked < lease.guaranteedUntil())
-                .sorted(Comparator.comparingLong(lease -> lease.locked))
+                .filter(lease -> lease.lockedAt < lease.guaranteedUntil())
+                .sorted(Comparator.comparingLong(lease -> lease.lockedAt))
                 .toList();
         // If any two intervals overlap, then so do two that are adjacent in this order.
         for (int i = 1; i < holders.size(); i++) {
             Lease first = holders.get(i - 1);
             Lease second = holders.get(i);
-            if (second.locked < first.guaranteedUntil()) {
+            if (second.lockedAt < first.guaranteedUntil()) {
                 violations.add("leases %x and %x both held the lock at %d ms"
-                        .formatted(first.id, second.id, millis(second.locked)));
+                        .formatted(first.id, second.id, millis(second.lockedAt)));
             }
         }
         return violations;

@@ -20,7 +20,7 @@ class LeaseHistoryTest {
     }
 
     @Test
-    void a_lease_may_end_once_its_ttl_has_passed_since_the_last_renewal_was_sent() {
+    void lease_may_expire_one_ttl_after_the_last_renewal_was_sent() {
         history.renewed(1, at(0), 5);
         history.renewed(1, at(3000), 5);
         history.ended(1, at(8000));
@@ -30,7 +30,7 @@ class LeaseHistoryTest {
     }
 
     @Test
-    void the_first_observation_of_the_end_counts() {
+    void earliest_observation_of_lease_end_is_used() {
         history.renewed(1, at(3000), 5);
         history.ended(1, at(7900));
         history.ended(1, at(9000));
@@ -39,7 +39,7 @@ class LeaseHistoryTest {
     }
 
     @Test
-    void a_renewal_that_is_acknowledged_after_the_end_is_a_violation() {
+    void renewal_acknowledged_after_expiry_is_a_violation() {
         history.renewed(1, at(0), 5);
         history.ended(1, at(5000));
         history.renewed(1, at(5100), 5);
@@ -48,7 +48,7 @@ class LeaseHistoryTest {
     }
 
     @Test
-    void a_revocation_excuses_only_a_later_end() {
+    void revocation_permits_only_a_later_lease_end() {
         history.renewed(1, at(0), 5);
         history.revoking(1, at(1000));
         history.ended(1, at(1001));
@@ -60,7 +60,7 @@ class LeaseHistoryTest {
     }
 
     @Test
-    void the_lock_may_change_hands_after_a_revocation_or_the_ttl() {
+    void lock_may_be_reacquired_after_revocation_or_expiry() {
         history.renewed(1, at(0), 5);
         history.locked(1, at(10));
         history.revoking(1, at(1000));
@@ -84,7 +84,7 @@ class LeaseHistoryTest {
     }
 
     @Test
-    void a_lock_response_that_arrives_after_the_ttl_grants_nothing() {
+    void lock_response_after_lease_expiry_does_not_count_as_holding_the_lock() {
         history.renewed(1, at(0), 2);
         history.locked(1, at(4000));
         history.renewed(2, at(2000), 5);

@@ -17,53 +17,54 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Looks for an order in which the calls on one register can have happened: each at one moment between its begin and its
- * end, and each answer what the calls before it in that order make it. Not thread safe.
+ * Checks whether a history of calls on a single register is linearizable, that is, whether each call can be assigned an
+ * instant between its invocation and its response such that the resulting sequential history is valid.
  *
- * <p>The search of Wing and Gong with the memory of Lowe. Begins and ends stand in one list by time. The calls whose
- * begin comes before the first end are those that may be next: one that the register's value allows is taken out of the
- * list with its end. When an end is met first, no call before it could be next, and the last choice is taken back. What
- * was tried before, the same set of calls with the same value, is not tried again.
+ * <p>Implements the Wing and Gong search with Lowe's memoization. Invocations and responses form one linked list,
+ * ordered by time. Any call invoked before the first response in the list is a candidate for the next position. If the
+ * register's value permits a candidate, its invocation and response are unlinked. If the scan reaches a response
+ * instead, no candidate fits and the search backtracks. A state (the set of linearized calls and the register's value)
+ * is visited at most once.
  *
  * <pre>
- *   A write x  |-------|             begin A, begin B, end B, begin C, end A, end C
- *   B read -     |--|                B first (A first would make it see x), then A, then C
+ *   A write x  |-------|             invoke A, invoke B, return B, invoke C, return A, return C
+ *   B read -     |--|                linearized as B, A, C (after A, B would have read x)
  *   C read x            |----|
  * </pre>
  *
- * <p>A call without an answer never ends: it may come last, where nobody sees whether it has happened.
+ * <p>A call without a response can be linearized after all others, which is equivalent to it never taking effect.
  */
 public final class Linearizability {
-    /** Attempts after which a search is given up as too long; histories of a test need some thousands. */
-    static final int MOST_ATTEMPTS = 20_000_000;
+    /** Number of steps after which the search is aborted. Typical test histories need a few thousand. */
+    static final int MAX_STEPS = 20_000_000;
 
-    private final Mark head = new Mark(-1, true);
+    private final Entry head = new Entry(-1, true);
     private final List<RegisterCall> calls;
-    private final BitSet taken;
-    private final Set<Position> tried = new HashSet<>();
+    private final BitSet linearized;
+    private final Set<State> visited = new HashSet<>();
     private final Deque<Choice> choices = new ArrayDeque<>();
     private @Nullable String value;
 
-    /** Begin or end of a call, in a list by time. */
-    private static final class Mark {
+    /** The invocation or the response of a call; a node of the time-ordered list. */
+    private static final class Entry {
         final int call;
-        final boolean begins;
+        final boolean isInvocation;
 
         @Nullable
-        Mark previous;
+        Entry previous;
 
         @Nullable
-        Mark next;
-        /** Of a begin: the end; null if there is none. */
+        Entry next;
+        /** For an invocation, the matching response, or null if there is none. */
         @Nullable
-        Mark end;
+        Entry response;
 
-        Mark(int call, boolean begins) {
+        Entry(int call, boolean isInvocation) {
             this.call = call;
-            this.begins = begins;
+            this.isInvocation = isInvocation;
         }
 
-        void takeOut() {
+        void unlink() {
             if (previous != null) {
                 previous.next = next;
             }
@@ -72,7 +73,7 @@ public final class Linearizability {
             }
         }
 
-        void putBack() {
+        void relink() {
             if (previous != null) {
                 previous.next = this;
             }
@@ -82,120 +83,118 @@ public final class Linearizability {
         }
     }
 
-    private record Position(BitSet taken, @Nullable String value) {}
+    private record State(BitSet linearized, @Nullable String value) {}
 
-    private record Choice(Mark begin, @Nullable String valueBefore) {}
+    private record Choice(Entry invocation, @Nullable String valueBefore) {}
 
     private Linearizability(List<RegisterCall> history) {
         calls = history.stream()
                 .sorted(Comparator.comparingLong(RegisterCall::beginNanos))
                 .toList();
-        taken = new BitSet(calls.size());
-        link();
+        linearized = new BitSet(calls.size());
+        buildList();
     }
 
-    /**
-     * Whether the calls, in whatever order they are given, can have happened on a register without a value at first.
-     */
+    /** Returns whether the calls, given in any order, are linearizable on an initially empty register. */
     public static boolean holds(List<RegisterCall> history) {
         return new Linearizability(history).search();
     }
 
-    /** Of two marks at one time the begin comes first: the calls may have overlapped. */
-    private void link() {
-        List<Mark> marks = new ArrayList<>();
+    /** Builds the list. At equal times invocations sort before responses, because the calls may have overlapped. */
+    private void buildList() {
+        List<Entry> entries = new ArrayList<>();
         for (int i = 0; i < calls.size(); i++) {
-            Mark begin = new Mark(i, true);
-            marks.add(begin);
-            if (calls.get(i).isAnswered()) {
-                Mark end = new Mark(i, false);
-                begin.end = end;
-                marks.add(end);
+            Entry invocation = new Entry(i, true);
+            entries.add(invocation);
+            if (calls.get(i).hasResponse()) {
+                Entry response = new Entry(i, false);
+                invocation.response = response;
+                entries.add(response);
             }
         }
-        marks.sort(Comparator.comparingLong(this::time).thenComparing(mark -> !mark.begins));
-        Mark last = head;
-        for (Mark mark : marks) {
-            last.next = mark;
-            mark.previous = last;
-            last = mark;
+        entries.sort(Comparator.comparingLong(this::time).thenComparing(entry -> !entry.isInvocation));
+        Entry last = head;
+        for (Entry entry : entries) {
+            last.next = entry;
+            entry.previous = last;
+            last = entry;
         }
     }
 
-    private long time(Mark mark) {
-        RegisterCall call = calls.get(mark.call);
-        return mark.begins ? call.beginNanos() : call.endNanos();
+    private long time(Entry entry) {
+        RegisterCall call = calls.get(entry.call);
+        return entry.isInvocation ? call.beginNanos() : call.endNanos();
     }
 
     private boolean search() {
-        long answered = calls.stream().filter(RegisterCall::isAnswered).count();
-        Mark at = head.next;
-        for (int attempts = 0; answered > 0; attempts++) {
-            if (attempts > MOST_ATTEMPTS) {
+        long remaining = calls.stream().filter(RegisterCall::hasResponse).count();
+        Entry cursor = head.next;
+        for (int steps = 0; remaining > 0; steps++) {
+            if (steps > MAX_STEPS) {
                 throw new IllegalStateException(
-                        "no answer after " + attempts + " attempts on " + calls.size() + " calls");
+                        "search aborted after " + steps + " steps on " + calls.size() + " calls");
             }
-            if (at != null && at.begins) {
-                if (take(at)) {
-                    answered -= at.end == null ? 0 : 1;
-                    at = head.next;
+            if (cursor != null && cursor.isInvocation) {
+                if (tryLinearize(cursor)) {
+                    remaining -= cursor.response == null ? 0 : 1;
+                    cursor = head.next;
                 } else {
-                    at = at.next;
+                    cursor = cursor.next;
                 }
             } else {
                 Choice last = choices.pollLast();
                 if (last == null) {
                     return false;
                 }
-                takeBack(last);
-                answered += last.begin.end == null ? 0 : 1;
-                at = last.begin.next;
+                backtrack(last);
+                remaining += last.invocation.response == null ? 0 : 1;
+                cursor = last.invocation.next;
             }
         }
         return true;
     }
 
-    private boolean take(Mark begin) {
-        RegisterCall call = calls.get(begin.call);
+    private boolean tryLinearize(Entry invocation) {
+        RegisterCall call = calls.get(invocation.call);
         if (!allows(call)) {
             return false;
         }
-        String after = after(call.action());
-        taken.set(begin.call);
-        if (!tried.add(new Position((BitSet) taken.clone(), after))) {
-            taken.clear(begin.call);
+        String newValue = valueAfter(call.action());
+        linearized.set(invocation.call);
+        if (!visited.add(new State((BitSet) linearized.clone(), newValue))) {
+            linearized.clear(invocation.call);
             return false;
         }
-        choices.addLast(new Choice(begin, value));
-        value = after;
-        begin.takeOut();
-        if (begin.end != null) {
-            begin.end.takeOut();
+        choices.addLast(new Choice(invocation, value));
+        value = newValue;
+        invocation.unlink();
+        if (invocation.response != null) {
+            invocation.response.unlink();
         }
         return true;
     }
 
-    private void takeBack(Choice choice) {
+    private void backtrack(Choice choice) {
         value = choice.valueBefore;
-        taken.clear(choice.begin.call);
-        if (choice.begin.end != null) {
-            choice.begin.end.putBack();
+        linearized.clear(choice.invocation.call);
+        if (choice.invocation.response != null) {
+            choice.invocation.response.relink();
         }
-        choice.begin.putBack();
+        choice.invocation.relink();
     }
 
     private boolean allows(RegisterCall call) {
-        return !call.isAnswered()
+        return !call.hasResponse()
                 || switch (call.action()) {
-                    case Action.Read(String seen) -> Objects.equals(seen, value);
+                    case Action.Read(String observed) -> Objects.equals(observed, value);
                     case Action.Write _ -> true;
                     case Action.Swap(String expected, String _) -> Objects.equals(expected, value);
-                    case Action.FailedSwap(String expected, String seen) ->
-                        Objects.equals(seen, value) && !Objects.equals(expected, value);
+                    case Action.FailedSwap(String expected, String observed) ->
+                        Objects.equals(observed, value) && !Objects.equals(expected, value);
                 };
     }
 
-    private @Nullable String after(Action action) {
+    private @Nullable String valueAfter(Action action) {
         return switch (action) {
             case Action.Read _, Action.FailedSwap _ -> value;
             case Action.Write(String written) -> written;

@@ -23,13 +23,13 @@ class LinearizabilityTest {
         return this;
     }
 
-    private LinearizabilityTest unanswered(long begin, Action action) {
+    private LinearizabilityTest withoutResponse(long begin, Action action) {
         calls.add(RegisterCall.unanswered(begin, action));
         return this;
     }
 
-    private static Action read(@Nullable String seen) {
-        return new Action.Read(seen);
+    private static Action read(@Nullable String observed) {
+        return new Action.Read(observed);
     }
 
     private static Action write(@Nullable String value) {
@@ -40,17 +40,17 @@ class LinearizabilityTest {
         return new Action.Swap(expected, value);
     }
 
-    private boolean holds() {
+    private boolean isLinearizable() {
         return Linearizability.holds(calls);
     }
 
     @Test
-    void nothing_is_in_order() {
-        assertThat(holds()).isTrue();
+    void empty_history_is_linearizable() {
+        assertThat(isLinearizable()).isTrue();
     }
 
     @Test
-    void calls_one_after_the_other_see_the_last_write() {
+    void sequential_calls_see_the_last_write() {
         assertThat(call(0, 1, read(null))
                         .call(2, 3, write("x"))
                         .call(4, 5, read("x"))
@@ -58,88 +58,92 @@ class LinearizabilityTest {
                         .call(8, 9, new Action.FailedSwap("x", "y"))
                         .call(10, 11, write(null))
                         .call(12, 13, read(null))
-                        .holds())
+                        .isLinearizable())
                 .isTrue();
     }
 
     @Test
-    void an_old_value_after_a_newer_one_was_acknowledged_is_stale() {
+    void stale_read_is_rejected() {
         assertThat(call(0, 1, write("x"))
                         .call(2, 3, write("y"))
                         .call(4, 5, read("x"))
-                        .holds())
+                        .isLinearizable())
                 .isFalse();
     }
 
     @Test
-    void a_value_that_nobody_wrote_is_seen() {
-        assertThat(call(0, 1, write("x")).call(2, 3, read("z")).holds()).isFalse();
-        assertThat(new LinearizabilityTest().call(0, 1, read("z")).holds()).isFalse();
+    void read_of_a_value_that_was_never_written_is_rejected() {
+        assertThat(call(0, 1, write("x")).call(2, 3, read("z")).isLinearizable())
+                .isFalse();
+        assertThat(new LinearizabilityTest().call(0, 1, read("z")).isLinearizable())
+                .isFalse();
     }
 
     @Test
-    void calls_that_overlap_may_have_happened_in_either_order() {
+    void concurrent_calls_may_take_effect_in_either_order() {
         assertThat(call(0, 10, write("x"))
                         .call(1, 2, read(null))
                         .call(3, 4, read("x"))
-                        .holds())
+                        .isLinearizable())
                 .isTrue();
     }
 
     @Test
-    void no_two_reads_one_after_the_other_see_an_overlapping_write_come_and_go() {
+    void concurrent_write_stays_visible_once_it_has_been_read() {
         assertThat(call(0, 10, write("x"))
                         .call(1, 2, read("x"))
                         .call(3, 4, read(null))
-                        .holds())
+                        .isLinearizable())
                 .isFalse();
     }
 
     @Test
-    void of_two_swaps_from_one_value_only_one_succeeds() {
-        assertThat(call(0, 10, swap(null, "x")).call(0, 10, swap(null, "y")).holds())
+    void only_one_of_two_swaps_from_the_same_value_may_succeed() {
+        assertThat(call(0, 10, swap(null, "x")).call(0, 10, swap(null, "y")).isLinearizable())
                 .isFalse();
     }
 
     @Test
-    void a_swap_does_not_fail_for_what_it_expects() {
+    void swap_that_fails_on_the_expected_value_is_rejected() {
         assertThat(call(0, 1, write("x"))
                         .call(2, 3, new Action.FailedSwap("x", "x"))
-                        .holds())
+                        .isLinearizable())
                 .isFalse();
     }
 
     @Test
-    void a_write_without_an_answer_may_show_at_any_time_or_never() {
-        unanswered(0, write("x")).call(1, 2, read(null)).call(3, 4, read(null));
-        assertThat(holds()).isTrue();
-        assertThat(call(5, 6, read("x")).holds()).isTrue();
-        assertThat(call(7, 8, read(null)).holds()).isFalse();
+    void write_without_response_may_take_effect_at_any_time_or_never() {
+        withoutResponse(0, write("x")).call(1, 2, read(null)).call(3, 4, read(null));
+        assertThat(isLinearizable()).isTrue();
+        assertThat(call(5, 6, read("x")).isLinearizable()).isTrue();
+        assertThat(call(7, 8, read(null)).isLinearizable()).isFalse();
     }
 
     @Test
-    void a_write_without_an_answer_does_not_show_before_it_was_sent() {
-        assertThat(call(0, 1, read("x")).unanswered(2, write("x")).holds()).isFalse();
+    void write_without_response_cannot_take_effect_before_its_invocation() {
+        assertThat(call(0, 1, read("x")).withoutResponse(2, write("x")).isLinearizable())
+                .isFalse();
     }
 
     @Test
-    void a_swap_without_an_answer_needs_what_it_expects() {
-        assertThat(unanswered(0, swap("a", "x")).call(1, 2, read("x")).holds()).isFalse();
+    void swap_without_response_takes_effect_only_on_the_expected_value() {
+        assertThat(withoutResponse(0, swap("a", "x")).call(1, 2, read("x")).isLinearizable())
+                .isFalse();
         assertThat(new LinearizabilityTest()
                         .call(0, 1, write("a"))
-                        .unanswered(0, swap("a", "x"))
+                        .withoutResponse(0, swap("a", "x"))
                         .call(2, 3, read("x"))
-                        .holds())
+                        .isLinearizable())
                 .isTrue();
     }
 
     @Test
-    void a_lost_write_is_seen_among_many_calls_and_so_is_none() {
+    void long_random_history_is_accepted_until_a_write_is_lost() {
         long seed = Seeds.seed();
         RandomGenerator random = Seeds.generator(seed, 0);
         String value = null;
         for (int i = 0; i < 2000; i++) {
-            long moment = i * 10L + 100;
+            long instant = i * 10L + 100;
             Action action;
             if (random.nextBoolean()) {
                 action = read(value);
@@ -147,10 +151,14 @@ class LinearizabilityTest {
                 action = write("v" + i);
                 value = "v" + i;
             }
-            calls.add(new RegisterCall(moment - random.nextInt(50), moment + random.nextInt(50), action));
+            calls.add(new RegisterCall(instant - random.nextInt(50), instant + random.nextInt(50), action));
         }
-        assertThat(holds()).as(Seeds.replay(LinearizabilityTest.class, seed)).isTrue();
+        assertThat(isLinearizable())
+                .as(Seeds.replay(LinearizabilityTest.class, seed))
+                .isTrue();
         call(30_000, 30_001, write("last")).call(30_002, 30_003, read(Objects.requireNonNull(value)));
-        assertThat(holds()).as(Seeds.replay(LinearizabilityTest.class, seed)).isFalse();
+        assertThat(isLinearizable())
+                .as(Seeds.replay(LinearizabilityTest.class, seed))
+                .isFalse();
     }
 }

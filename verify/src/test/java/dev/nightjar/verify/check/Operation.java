@@ -16,11 +16,11 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** One step of a write transaction; a value. */
+/** A write operation within a transaction. */
 public sealed interface Operation {
     record Put(ByteString key, ByteString value) implements Operation {}
 
-    /** Deletes all keys of a range that exist. */
+    /** Deletes all keys in a range. */
     record Delete(KeyRange range) implements Operation {}
 
     static Operation put(String key, String value) {
@@ -31,36 +31,36 @@ public sealed interface Operation {
         return new Delete(new KeyRange(ByteString.copyFromUtf8(key), ByteString.EMPTY));
     }
 
-    /** What a put did; null if that cannot be told from the request. */
+    /** Returns the effect of a put, or null if the model does not support its options. */
     static @Nullable List<Operation> of(PutRequest put) {
         boolean isPlain = put.getLease() == 0 && !put.getIgnoreValue() && !put.getIgnoreLease();
         return isPlain ? List.of(new Put(put.getKey(), put.getValue())) : null;
     }
 
-    /** What a delete did: nothing, if there was no key. */
-    static List<Operation> of(DeleteRangeRequest delete, DeleteRangeResponse answer) {
+    /** Returns the effect of a delete, which is empty if no key was deleted. */
+    static List<Operation> of(DeleteRangeRequest delete, DeleteRangeResponse result) {
         KeyRange range = new KeyRange(delete.getKey(), delete.getRangeEnd());
-        return answer.getDeleted() == 0 ? List.of() : List.of(new Delete(range));
+        return result.getDeleted() == 0 ? List.of() : List.of(new Delete(range));
     }
 
-    /** What a transaction did; null if that cannot be told. */
-    static @Nullable List<Operation> of(TxnRequest txn, TxnResponse answer) {
-        List<RequestOp> requests = answer.getSucceeded() ? txn.getSuccessList() : txn.getFailureList();
-        List<Operation> all = new ArrayList<>();
+    /** Returns the effect of the executed branch of a transaction, or null if it contains an unsupported put. */
+    static @Nullable List<Operation> of(TxnRequest txn, TxnResponse result) {
+        List<RequestOp> requests = result.getSucceeded() ? txn.getSuccessList() : txn.getFailureList();
+        List<Operation> operations = new ArrayList<>();
         for (int i = 0; i < requests.size(); i++) {
             RequestOp request = requests.get(i);
-            ResponseOp response = answer.getResponses(i);
-            List<Operation> done = switch (request.getRequestCase()) {
+            ResponseOp response = result.getResponses(i);
+            List<Operation> effect = switch (request.getRequestCase()) {
                 case REQUEST_PUT -> of(request.getRequestPut());
                 case REQUEST_DELETE_RANGE -> of(request.getRequestDeleteRange(), response.getResponseDeleteRange());
                 case REQUEST_TXN -> of(request.getRequestTxn(), response.getResponseTxn());
                 case REQUEST_RANGE, REQUEST_NOT_SET -> List.of();
             };
-            if (done == null) {
+            if (effect == null) {
                 return null;
             }
-            all.addAll(done);
+            operations.addAll(effect);
         }
-        return all;
+        return operations;
     }
 }

@@ -7,37 +7,37 @@ package dev.nightjar.verify.check;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One call of a client on one key, seen as a register that holds a value or none; a value.
+ * A client call on a single key, which is modeled as a register with an optional value.
  *
- * @param beginNanos when the client sent it
- * @param endNanos when the client had the answer; {@link #NEVER} if none came, and the call may have happened at any
- *     time after its begin, or not at all
+ * @param beginNanos when the request was sent
+ * @param endNanos when the response was received, or {@link #NEVER} if there was none; such a call may have taken
+ *     effect at any time after it was sent, or not at all
  */
 public record RegisterCall(long beginNanos, long endNanos, Action action) {
     public static final long NEVER = Long.MAX_VALUE;
 
-    /** What was asked and, for a call with an answer, what the answer said. */
+    /** The request and, if there was a response, its result. */
     public sealed interface Action {
-        /** @param seen null if there was no value */
-        record Read(@Nullable String seen) implements Action {}
+        /** A read, whose result is null if the key did not exist. */
+        record Read(@Nullable String observed) implements Action {}
 
-        /** @param value null to delete */
+        /** A write; a null value deletes the key. */
         record Write(@Nullable String value) implements Action {}
 
-        /** A write that had to find {@code expected}, and did. */
+        /** A compare-and-swap that succeeded, or whose outcome is unknown. */
         record Swap(@Nullable String expected, String value) implements Action {}
 
-        /** A write that had to find {@code expected}, and found something else. */
+        /** A compare-and-swap that failed because the register held another value. */
         record FailedSwap(
-                @Nullable String expected, @Nullable String seen) implements Action {}
+                @Nullable String expected, @Nullable String observed) implements Action {}
     }
 
-    /** A call that got no answer. */
+    /** Returns a call that received no response. */
     public static RegisterCall unanswered(long beginNanos, Action action) {
         return new RegisterCall(beginNanos, NEVER, action);
     }
 
-    boolean isAnswered() {
+    boolean hasResponse() {
         return endNanos != NEVER;
     }
 }

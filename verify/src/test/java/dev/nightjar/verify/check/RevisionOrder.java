@@ -9,33 +9,33 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * Holds the revisions in the headers of answers against real time: who asks after an answer with revision N was there
- * reads at N or later, and writes later. Not thread safe.
+ * Checks header revisions against real-time order. A call that starts after a response with revision N was received
+ * must read at N or later, or write a revision above N.
  */
 public final class RevisionOrder {
-    /** An answered call; {@code writes} if it made {@code revision}. */
+    /** A call that received a response. {@code writes} is true if the call created {@code revision}. */
     public record Answer(long beginNanos, long endNanos, boolean writes, long revision) {}
 
     private RevisionOrder() {}
 
-    /** What contradicts the order, empty if nothing does. */
-    public static List<String> violations(List<Answer> answers) {
-        List<Answer> byBegin = answers.stream()
+    /** Describes each call that violates the order. */
+    public static List<String> violations(List<Answer> calls) {
+        List<Answer> byBegin = calls.stream()
                 .sorted(Comparator.comparingLong(Answer::beginNanos))
                 .toList();
-        List<Answer> byEnd = answers.stream()
+        List<Answer> byEnd = calls.stream()
                 .sorted(Comparator.comparingLong(Answer::endNanos))
                 .toList();
         List<String> violations = new ArrayList<>();
-        long known = 0;
-        int ended = 0;
-        for (Answer answer : byBegin) {
-            while (ended < byEnd.size() && byEnd.get(ended).endNanos() < answer.beginNanos()) {
-                known = Math.max(known, byEnd.get(ended).revision());
-                ended++;
+        long maxRevision = 0;
+        int completed = 0;
+        for (Answer call : byBegin) {
+            while (completed < byEnd.size() && byEnd.get(completed).endNanos() < call.beginNanos()) {
+                maxRevision = Math.max(maxRevision, byEnd.get(completed).revision());
+                completed++;
             }
-            if (answer.revision() < known || (answer.writes() && answer.revision() == known)) {
-                violations.add("%s came after revision %d was answered".formatted(answer, known));
+            if (call.revision() < maxRevision || (call.writes() && call.revision() == maxRevision)) {
+                violations.add("%s started after a response with revision %d".formatted(call, maxRevision));
             }
         }
         return violations;

@@ -11,8 +11,8 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class RevisionOrderTest {
-    private static List<String> violations(Answer... answers) {
-        return RevisionOrder.violations(List.of(answers));
+    private static List<String> violations(Answer... calls) {
+        return RevisionOrder.violations(List.of(calls));
     }
 
     private static Answer read(long begin, long end, long revision) {
@@ -24,24 +24,24 @@ class RevisionOrderTest {
     }
 
     @Test
-    void writes_rise_and_reads_do_not_fall() {
+    void increasing_writes_and_non_decreasing_reads_are_accepted() {
         assertThat(violations(write(0, 1, 2), read(2, 3, 2), read(4, 5, 2), write(6, 7, 3), read(8, 9, 4)))
                 .isEmpty();
     }
 
     @Test
-    void a_read_behind_an_answered_write_is_stale() {
+    void read_below_an_acknowledged_write_is_a_violation() {
         assertThat(violations(write(0, 1, 3), read(2, 3, 2))).hasSize(1);
         assertThat(violations(read(2, 3, 2), write(0, 1, 3))).hasSize(1);
     }
 
     @Test
-    void a_write_behind_a_read_makes_a_new_revision() {
+    void write_that_reuses_a_revision_already_read_is_a_violation() {
         assertThat(violations(read(0, 1, 3), write(2, 3, 3))).hasSize(1);
     }
 
     @Test
-    void calls_that_overlap_are_free() {
+    void concurrent_calls_are_unconstrained() {
         assertThat(violations(write(0, 10, 3), read(1, 2, 1), read(3, 12, 3), write(4, 11, 2)))
                 .isEmpty();
     }

@@ -19,63 +19,66 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sorts the responses of one watch stream into the logs of its watches, as a client library would: create answers
- * belong to create requests in order, parts of a response are joined, watch id -1 speaks for every watch. What fits no
- * watch or breaks into a run of parts is noted as a violation. Not thread safe.
+ * Demultiplexes the responses of a watch stream into one {@link WatchLog} per watch, as a client library does. Create
+ * responses are matched to create requests in order, fragments are merged, and a progress notification with watch ID -1
+ * applies to all watches. A response for an unknown watch or between the fragments of another response is recorded as a
+ * violation. Not thread-safe.
  */
 public final class StreamLog {
-    private final Queue<WatchCreateRequest> asked = new ArrayDeque<>();
-    private final Map<Long, WatchLog> open = new HashMap<>();
-    private final List<WatchLog> all = new ArrayList<>();
-    private final Set<Long> cancelAsked = new HashSet<>();
+    private final Queue<WatchCreateRequest> pendingCreates = new ArrayDeque<>();
+    private final Map<Long, WatchLog> watchesById = new HashMap<>();
+    private final List<WatchLog> allWatches = new ArrayList<>();
+    private final Set<Long> pendingCancels = new HashSet<>();
     private final List<String> violations = new ArrayList<>();
-    private @Nullable WatchResponse parts;
+    private @Nullable WatchResponse fragments;
 
-    /** Notes that a create request is being sent. */
+    /** Records a create request. */
     public void asked(WatchCreateRequest request) {
-        asked.add(request);
+        pendingCreates.add(request);
     }
 
-    /** Notes that a cancel request for a watch is being sent; it may cross an end that comes from the server. */
+    /** Records a cancel request, which may race with a cancellation by the server. */
     public void cancelAsked(long id) {
-        cancelAsked.add(id);
+        pendingCancels.add(id);
     }
 
-    /** Takes the next response of the stream. */
+    /** Records the next response of the stream. */
     public void accept(WatchResponse response) {
-        WatchResponse whole = joined(response);
-        if (whole == null) {
+        WatchResponse complete = mergeFragments(response);
+        if (complete == null) {
             return;
         }
-        if (whole.getCreated()) {
-            created(whole);
-        } else if (whole.getEventsCount() == 0 && !whole.getCanceled() && whole.getWatchId() == -1) {
-            open.values().stream().filter(log -> !log.isCanceled()).forEach(log -> log.add(progress(whole)));
+        if (complete.getCreated()) {
+            onCreated(complete);
+        } else if (complete.getEventsCount() == 0 && !complete.getCanceled() && complete.getWatchId() == -1) {
+            watchesById.values().stream().filter(log -> !log.isCanceled()).forEach(log -> log.add(progress(complete)));
         } else {
-            WatchLog log = open.get(whole.getWatchId());
+            WatchLog log = watchesById.get(complete.getWatchId());
             if (log == null) {
-                violations.add("a response for a watch that does not exist: " + text(whole));
+                violations.add("response for an unknown watch: " + text(complete));
             } else {
-                deliver(log, whole);
+                deliver(log, complete);
             }
         }
     }
 
-    private void created(WatchResponse response) {
-        WatchCreateRequest request = asked.poll();
+    private void onCreated(WatchResponse response) {
+        WatchCreateRequest request = pendingCreates.poll();
         if (request == null) {
-            violations.add("an answer to no create request: " + text(response));
+            violations.add("created response without a create request: " + text(response));
         } else if (!response.getCanceled()) {
             WatchLog log = new WatchLog(request);
             log.add(new Delivery.Created(response.getHeader().getRevision()));
-            all.add(log);
-            open.put(response.getWatchId(), log);
+            allWatches.add(log);
+            watchesById.put(response.getWatchId(), log);
         }
     }
 
     private void deliver(WatchLog log, WatchResponse response) {
         if (response.getCanceled()) {
-            if (log.isCanceled() && response.getCompactRevision() == 0 && cancelAsked.remove(response.getWatchId())) {
+            if (log.isCanceled()
+                    && response.getCompactRevision() == 0
+                    && pendingCancels.remove(response.getWatchId())) {
                 return;
             }
             if (response.getEventsCount() > 0) {
@@ -93,44 +96,44 @@ public final class StreamLog {
         return new Delivery.Progress(response.getHeader().getRevision());
     }
 
-    /** Returns a whole response, or null while parts of it are still to come. */
-    private @Nullable WatchResponse joined(WatchResponse response) {
-        WatchResponse before = parts;
-        if (before == null) {
-            parts = response.getFragment() ? response : null;
+    /** Returns the complete response, or null if more fragments are expected. */
+    private @Nullable WatchResponse mergeFragments(WatchResponse response) {
+        WatchResponse pending = fragments;
+        if (pending == null) {
+            fragments = response.getFragment() ? response : null;
             return response.getFragment() ? null : response;
         }
-        if (response.getWatchId() != before.getWatchId() || response.getEventsCount() == 0) {
-            violations.add("another response between the parts of one: " + text(response));
+        if (response.getWatchId() != pending.getWatchId() || response.getEventsCount() == 0) {
+            violations.add("unrelated response between fragments: " + text(response));
             return response;
         }
-        if (response.getHeader().getRevision() != before.getHeader().getRevision()) {
+        if (response.getHeader().getRevision() != pending.getHeader().getRevision()) {
             violations.add("fragments of one response with different header revisions: " + text(response));
         }
-        List<Event> rest = response.getEventsList();
-        WatchResponse sum = before.toBuilder()
-                .addAllEvents(rest)
+        List<Event> events = response.getEventsList();
+        WatchResponse merged = pending.toBuilder()
+                .addAllEvents(events)
                 .setFragment(response.getFragment())
                 .build();
-        parts = response.getFragment() ? sum : null;
-        return response.getFragment() ? null : sum;
+        fragments = response.getFragment() ? merged : null;
+        return response.getFragment() ? null : merged;
     }
 
     private static String text(WatchResponse response) {
         return WireText.of(response);
     }
 
-    /** The watch that has {@code id} now, or had it last. */
+    /** Returns the most recent watch with this ID. */
     public Optional<WatchLog> watch(long id) {
-        return Optional.ofNullable(open.get(id));
+        return Optional.ofNullable(watchesById.get(id));
     }
 
-    /** The logs of all watches that were ever accepted, in order of creation. */
+    /** Returns the logs of all watches, including canceled ones, in order of creation. */
     public List<WatchLog> watches() {
-        return List.copyOf(all);
+        return List.copyOf(allWatches);
     }
 
-    /** What was wrong with the stream as a whole. */
+    /** Returns the stream-level violations. {@link WatchChecks} finds those of individual watches. */
     public List<String> violations() {
         return List.copyOf(violations);
     }

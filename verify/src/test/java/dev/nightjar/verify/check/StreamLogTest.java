@@ -18,7 +18,7 @@ class StreamLogTest {
     private final StreamLog stream = new StreamLog();
 
     @Test
-    void create_answers_belong_to_create_requests_in_order() {
+    void create_responses_are_matched_to_requests_in_order() {
         stream.asked(request("a"));
         stream.asked(request("b"));
         stream.asked(request("c"));
@@ -30,16 +30,16 @@ class StreamLogTest {
     }
 
     @Test
-    void progress_of_the_whole_stream_reaches_every_watch() {
-        open(0, 1);
+    void stream_progress_applies_to_every_watch() {
+        createWatches(0, 1);
         stream.accept(response(-1).build());
         assertThat(stream.watches())
                 .allSatisfy(log -> assertThat(log.deliveries().getLast()).isEqualTo(new Delivery.Progress(7)));
     }
 
     @Test
-    void progress_of_the_whole_stream_is_not_about_ended_watches() {
-        open(0, 1);
+    void stream_progress_does_not_apply_to_canceled_watches() {
+        createWatches(0, 1);
         stream.accept(response(0).setCanceled(true).build());
         stream.accept(response(-1).build());
         assertThat(stream.watches().get(0).deliveries().getLast()).isEqualTo(new Delivery.Canceled(0));
@@ -47,8 +47,8 @@ class StreamLogTest {
     }
 
     @Test
-    void parts_are_joined() {
-        open(0);
+    void fragments_are_merged() {
+        createWatches(0);
         stream.accept(response(0).addEvents(event(2)).setFragment(true).build());
         stream.accept(response(0).addEvents(event(3)).setFragment(true).build());
         stream.accept(response(0).addEvents(event(4)).build());
@@ -58,35 +58,35 @@ class StreamLogTest {
     }
 
     @Test
-    void a_response_between_parts_is_a_violation() {
-        open(0, 1);
+    void response_between_fragments_is_a_violation() {
+        createWatches(0, 1);
         stream.accept(response(0).addEvents(event(2)).setFragment(true).build());
         stream.accept(response(1).addEvents(event(2)).build());
         assertThat(stream.violations()).hasSize(1);
     }
 
     @Test
-    void a_response_for_an_unknown_watch_is_a_violation() {
+    void response_for_an_unknown_watch_is_a_violation() {
         stream.accept(response(5).addEvents(event(2)).build());
         assertThat(stream.violations()).hasSize(1);
     }
 
     @Test
-    void an_answer_that_nobody_asked_for_is_a_violation() {
+    void create_response_without_a_request_is_a_violation() {
         stream.accept(response(0).setCreated(true).build());
         assertThat(stream.violations()).hasSize(1);
     }
 
     @Test
     void events_in_a_canceled_response_are_a_violation() {
-        open(0);
+        createWatches(0);
         stream.accept(response(0).setCanceled(true).addEvents(event(2)).build());
         assertThat(stream.violations()).hasSize(1);
     }
 
     @Test
-    void the_answer_to_a_cancel_that_crossed_an_end_by_compaction_is_no_second_end() {
-        open(0);
+    void cancel_response_that_races_with_a_compaction_is_not_a_second_cancellation() {
+        createWatches(0);
         stream.accept(response(0).setCanceled(true).setCompactRevision(5).build());
         stream.cancelAsked(0);
         stream.accept(response(0).setCanceled(true).build());
@@ -96,7 +96,7 @@ class StreamLogTest {
         assertThat(stream.watches().getFirst().deliveries()).hasSize(3);
     }
 
-    private void open(long... ids) {
+    private void createWatches(long... ids) {
         for (long id : ids) {
             stream.asked(request("k" + id));
             stream.accept(response(id).setCreated(true).build());

@@ -30,80 +30,84 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Records what all clients of one server write and what their watches are told, so that each test ends with the
- * question whether the watches kept their promises. Any thread.
+ * Records the writes and watch streams of all clients of one server, so that the watch guarantees can be checked at the
+ * end of every test. Thread-safe.
  *
- * <p>What nobody on tape has written, or not been answered for, leaves a gap in history; watches are held against what
- * came before the first one. A tape that is full records no more.
+ * <p>A write that was not recorded, or that received no response, leaves a gap in the history. Watches are checked only
+ * up to the first gap. Recording stops at a fixed capacity.
  */
 public final class Tape implements ClientInterceptor {
     private static final Logger LOG = LoggerFactory.getLogger(Tape.class);
-    private static final Map<String, Tape> RUNNING = new ConcurrentHashMap<>();
+    private static final Map<String, Tape> BY_ENDPOINT = new ConcurrentHashMap<>();
 
-    /** Messages and events on a tape: more than any test has that is about what watches say, and not about how fast. */
-    private static final int MOST = 200_000;
+    /** Capacity in messages plus events. Sufficient for all functional tests; only load tests exceed it. */
+    private static final int CAPACITY = 200_000;
 
     private final Map<Long, List<Operation>> writes = new TreeMap<>();
-    private final List<TapedStream> streams = new ArrayList<>();
-    private final List<String> contradictions = new ArrayList<>();
-    private long compacted;
-    private int taped;
+    private final List<RecordedStream> streams = new ArrayList<>();
+    private final List<String> conflicts = new ArrayList<>();
+    private long compactedRevision;
+    private int size;
 
     private Tape() {}
 
-    /** Begins a tape for the clients that are made from now on for a server that is new. */
+    /** Starts recording the clients that are subsequently created for this endpoint. The server must be empty. */
     public static Tape begin(String endpoint) {
-        Tape tape = new Tape();
-        RUNNING.put(endpoint, tape);
-        return tape;
-    }
-
-    /** What a client of a server has to pass its calls through; nothing if there is no tape for it. */
-    public static List<ClientInterceptor> of(String endpoint) {
-        Tape tape = RUNNING.get(endpoint);
-        return tape == null ? List.of() : List.of(tape);
-    }
-
-    /** Has clients of another address of the server recorded as well. */
-    public static void share(String endpoint, String other) {
-        Tape tape = RUNNING.get(endpoint);
-        if (tape != null) {
-            RUNNING.put(other, tape);
-        }
-    }
-
-    /** Ends the tape. */
-    public void end() {
-        RUNNING.values().removeIf(this::equals);
+        Tape recorder = new Tape();
+        BY_ENDPOINT.put(endpoint, recorder);
+        return recorder;
     }
 
     /**
-     * What the tape holds.
-     *
-     * @param watches that were accepted
-     * @param revision up to which all is known
+     * Returns the interceptors that a client of this endpoint must install; empty if the endpoint is not being
+     * recorded.
      */
-    public record Held(int watches, long revision) {}
+    public static List<ClientInterceptor> of(String endpoint) {
+        Tape recorder = BY_ENDPOINT.get(endpoint);
+        return recorder == null ? List.of() : List.of(recorder);
+    }
 
-    /** Fails if a watch broke a promise. */
-    public Held check(WatchChecks checks) {
+    /** Also records the clients of {@code other}, which is another address of the same server. */
+    public static void share(String endpoint, String other) {
+        Tape recorder = BY_ENDPOINT.get(endpoint);
+        if (recorder != null) {
+            BY_ENDPOINT.put(other, recorder);
+        }
+    }
+
+    /** Stops recording new clients. */
+    public void end() {
+        BY_ENDPOINT.values().removeIf(this::equals);
+    }
+
+    /**
+     * The extent of a check.
+     *
+     * @param watches number of watches that were created
+     * @param revision last revision before the first gap in the history
+     */
+    public record Summary(int watches, long revision) {}
+
+    /** Checks the recorded watches and throws {@link AssertionError} on any violation. */
+    public Summary check(WatchChecks checks) {
         History history;
-        List<TapedStream> taped;
+        List<RecordedStream> snapshot;
         synchronized (this) {
-            if (!contradictions.isEmpty()) {
-                throw new AssertionError(String.join("\n", contradictions));
+            if (!conflicts.isEmpty()) {
+                throw new AssertionError(String.join("\n", conflicts));
             }
             history = history();
-            taped = List.copyOf(streams);
+            snapshot = List.copyOf(streams);
         }
-        List<StreamLog> logs =
-                taped.stream().map(stream -> stream.upTo(history.revision())).toList();
+        List<StreamLog> logs = snapshot.stream()
+                .map(stream -> stream.replayUpTo(history.revision()))
+                .toList();
         int watches = logs.stream().mapToInt(log -> log.watches().size()).sum();
         if (watches > 0) {
-            LOG.info("held {} watches against {} revisions", watches, history.revision());
+            LOG.info("checking {} watches against {} revisions", watches, history.revision());
         }
         checks.assertKept(logs, history);
-        return new Held(watches, history.revision());
+        return new Summary(watches, history.revision());
     }
 
     private History history() {
@@ -114,98 +118,103 @@ public final class Tape implements ClientInterceptor {
             }
             history.apply(write.getKey(), write.getValue());
         }
-        history.compacted(compacted);
+        history.compacted(compactedRevision);
         return history;
     }
 
-    /** Takes room for a message with so many events; false if there is none. */
-    synchronized boolean takeRoom(int events) {
-        taped = Math.min(MOST, taped + 1 + events);
-        return taped < MOST;
+    /** Reserves capacity for one message and its events. Returns false if the recording is full. */
+    synchronized boolean tryReserve(int events) {
+        size = Math.min(CAPACITY, size + 1 + events);
+        return size < CAPACITY;
     }
 
     @Override
-    public <Q, A> ClientCall<Q, A> interceptCall(MethodDescriptor<Q, A> method, CallOptions options, Channel next) {
-        ClientCall<Q, A> call = next.newCall(method, options);
+    public <ReqT, RespT> ClientCall<ReqT, RespT> interceptCall(
+            MethodDescriptor<ReqT, RespT> method, CallOptions options, Channel next) {
+        ClientCall<ReqT, RespT> call = next.newCall(method, options);
         if (method.getFullMethodName().equals(WatchGrpc.getWatchMethod().getFullMethodName())) {
-            return new Taped<>(call, stream());
+            return new RecordingCall<>(call, newStream());
         }
-        return method.getType() == MethodDescriptor.MethodType.UNARY ? new Taped<>(call, new Unary()) : call;
+        return method.getType() == MethodDescriptor.MethodType.UNARY
+                ? new RecordingCall<>(call, new UnaryListener())
+                : call;
     }
 
-    synchronized TapedStream stream() {
-        TapedStream stream = new TapedStream(this);
+    synchronized RecordedStream newStream() {
+        RecordedStream stream = new RecordedStream(this);
         streams.add(stream);
         return stream;
     }
 
-    synchronized void written(Object request, Object response) {
+    synchronized void onUnaryCall(Object request, Object response) {
         switch (response) {
             case PutResponse put
-            when request instanceof PutRequest asked -> wrote(put.getHeader().getRevision(), Operation.of(asked));
+            when request instanceof PutRequest putRequest ->
+                recordWrite(put.getHeader().getRevision(), Operation.of(putRequest));
             case DeleteRangeResponse delete
-            when request instanceof DeleteRangeRequest asked ->
-                wrote(delete.getHeader().getRevision(), Operation.of(asked, delete));
+            when request instanceof DeleteRangeRequest deleteRequest ->
+                recordWrite(delete.getHeader().getRevision(), Operation.of(deleteRequest, delete));
             case TxnResponse txn
-            when request instanceof TxnRequest asked -> wrote(txn.getHeader().getRevision(), Operation.of(asked, txn));
+            when request instanceof TxnRequest txnRequest ->
+                recordWrite(txn.getHeader().getRevision(), Operation.of(txnRequest, txn));
             default -> {
-                if (request instanceof CompactionRequest asked) {
-                    compacted = Math.max(compacted, asked.getRevision());
+                if (request instanceof CompactionRequest compaction) {
+                    compactedRevision = Math.max(compactedRevision, compaction.getRevision());
                 }
             }
         }
     }
 
-    private void wrote(long revision, @Nullable List<Operation> operations) {
-        if (operations != null && !operations.isEmpty() && takeRoom(0) && writes.put(revision, operations) != null) {
-            contradictions.add("two writes were told that they made revision " + revision);
+    private void recordWrite(long revision, @Nullable List<Operation> operations) {
+        if (operations != null && !operations.isEmpty() && tryReserve(0) && writes.put(revision, operations) != null) {
+            conflicts.add("two writes were acknowledged with revision " + revision);
         }
     }
 
-    /** Who listens to a call. */
-    interface Ear {
-        void sent(Object message);
+    /** Receives the messages of one call. */
+    interface MessageListener {
+        void onRequest(Object message);
 
-        void got(Object message);
+        void onResponse(Object message);
     }
 
-    private final class Unary implements Ear {
+    private final class UnaryListener implements MessageListener {
         private @Nullable Object request;
 
         @Override
-        public void sent(Object message) {
+        public void onRequest(Object message) {
             request = message;
         }
 
         @Override
-        public void got(Object message) {
+        public void onResponse(Object message) {
             if (request != null) {
-                written(request, message);
+                onUnaryCall(request, message);
             }
         }
     }
 
-    private static final class Taped<Q, A> extends SimpleForwardingClientCall<Q, A> {
-        private final Ear ear;
+    private static final class RecordingCall<ReqT, RespT> extends SimpleForwardingClientCall<ReqT, RespT> {
+        private final MessageListener messageListener;
 
-        Taped(ClientCall<Q, A> call, Ear ear) {
+        RecordingCall(ClientCall<ReqT, RespT> call, MessageListener messageListener) {
             super(call);
-            this.ear = ear;
+            this.messageListener = messageListener;
         }
 
         @Override
-        public void sendMessage(Q message) {
-            ear.sent(message);
+        public void sendMessage(ReqT message) {
+            messageListener.onRequest(message);
             super.sendMessage(message);
         }
 
         @Override
-        public void start(Listener<A> listener, Metadata headers) {
+        public void start(Listener<RespT> listener, Metadata headers) {
             super.start(
                     new SimpleForwardingClientCallListener<>(listener) {
                         @Override
-                        public void onMessage(A message) {
-                            ear.got(message);
+                        public void onMessage(RespT message) {
+                            messageListener.onResponse(message);
                             super.onMessage(message);
                         }
                     },

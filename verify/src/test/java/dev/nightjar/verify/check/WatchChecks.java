@@ -4,22 +4,26 @@
  */
 package dev.nightjar.verify.check;
 
+import dev.nightjar.verify.check.WatchRule.HeaderRevision;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 
-/** Holds logs of watches against history; stateless. */
+/** Sets of {@link WatchRule}s that check watch logs against a {@link History}. */
 public enum WatchChecks {
-    /** Every rule. */
+    /** All rules. */
     ALL(WatchRule.ALL),
 
-    /** The rules that etcd keeps: it breaks {@link HeaderRevision} for a watcher more than 1,000 revisions behind. */
+    /**
+     * The rules that etcd satisfies. It violates {@code HeaderRevision} for a watcher that is more than 1,000 revisions
+     * behind.
+     */
     ETCD(WatchRule.ALL.stream()
             .filter(rule -> !(rule instanceof HeaderRevision))
             .toList());
 
-    /** Violations told in full; a broken watch tends to break again at each event. */
-    private static final int TOLD = 20;
+    /** Limits the failure message, because a faulty watch tends to cause a violation for every event. */
+    private static final int MAX_REPORTED_VIOLATIONS = 20;
 
     @SuppressWarnings("ImmutableEnumChecker") // an unmodifiable list of stateless rules
     private final List<WatchRule> rules;
@@ -28,31 +32,31 @@ public enum WatchChecks {
         this.rules = rules;
     }
 
-    /** All broken promises of one watch. */
+    /** Returns the violations of one watch, each prefixed with the name of its rule. */
     public List<String> violations(WatchLog log, History history) {
-        List<String> all = new ArrayList<>();
+        List<String> found = new ArrayList<>();
         for (WatchRule rule : rules) {
             for (String violation : rule.violations(log, history)) {
-                all.add(rule.getClass().getSimpleName() + ": " + violation);
+                found.add(rule.getClass().getSimpleName() + ": " + violation);
             }
         }
-        return all;
+        return found;
     }
 
-    /** Fails if a stream or one of its watches broke a promise. */
+    /** Fails if any of the streams or their watches has a violation. */
     public void assertKept(Collection<StreamLog> streams, History history) {
-        List<String> all = new ArrayList<>();
+        List<String> found = new ArrayList<>();
         for (StreamLog stream : streams) {
-            all.addAll(stream.violations());
+            found.addAll(stream.violations());
             for (WatchLog log : stream.watches()) {
                 for (String violation : violations(log, history)) {
-                    all.add(violation + " -- watch of " + describe(log));
+                    found.add(violation + " -- watch of " + describe(log));
                 }
             }
         }
-        if (!all.isEmpty()) {
-            throw new AssertionError(all.size() + " violations:\n"
-                    + String.join("\n", all.subList(0, Math.min(TOLD, all.size()))));
+        if (!found.isEmpty()) {
+            throw new AssertionError(found.size() + " violations:\n"
+                    + String.join("\n", found.subList(0, Math.min(MAX_REPORTED_VIOLATIONS, found.size()))));
         }
     }
 

@@ -13,11 +13,14 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** What one watch asked for and everything it was told, in order. Written by the thread that reads the stream. */
+/**
+ * The create request of one watch and its responses, in order. Not thread-safe; written by the thread that reads the
+ * stream.
+ */
 public final class WatchLog {
     private final WatchCreateRequest request;
     private final List<Delivery> deliveries = new ArrayList<>();
-    private long lastTold;
+    private long lastDeliveredRevision;
     private boolean canceled;
 
     public WatchLog(WatchCreateRequest request) {
@@ -27,8 +30,9 @@ public final class WatchLog {
     public void add(Delivery delivery) {
         deliveries.add(delivery);
         switch (delivery) {
-            case Delivery.Events events -> lastTold = Math.max(lastTold, events.lastRevision());
-            case Delivery.Progress(long revision) -> lastTold = Math.max(lastTold, revision);
+            case Delivery.Events events ->
+                lastDeliveredRevision = Math.max(lastDeliveredRevision, events.lastRevision());
+            case Delivery.Progress(long revision) -> lastDeliveredRevision = Math.max(lastDeliveredRevision, revision);
             case Delivery.Canceled _ -> canceled = true;
             case Delivery.Created _ -> {}
         }
@@ -42,7 +46,7 @@ public final class WatchLog {
         return List.copyOf(deliveries);
     }
 
-    /** Responses with events, in order. */
+    /** Returns the responses that have events, in order. */
     List<Delivery.Events> batches() {
         return deliveries.stream()
                 .filter(Delivery.Events.class::isInstance)
@@ -50,19 +54,19 @@ public final class WatchLog {
                 .toList();
     }
 
-    /** All events, in order. */
+    /** Returns all events, in order. */
     public List<Event> events() {
         return batches().stream().flatMap(batch -> batch.events().stream()).toList();
     }
 
-    /** All events of some watches by the revision that they tell of, each as often as it was told. */
+    /** Groups the events of several watches by revision, retaining duplicates. */
     public static Map<Long, List<Event>> eventsByRevision(Stream<WatchLog> watches) {
         return watches.flatMap(watch -> watch.events().stream())
                 .collect(Collectors.groupingBy(event -> event.getKv().getModRevision()));
     }
 
-    /** The smallest revision that the watch owes to its client. */
-    public long firstOwedRevision() {
+    /** Returns the effective start revision: the requested one, or else the one after the created response. */
+    public long startRevision() {
         if (request.getStartRevision() > 0) {
             return request.getStartRevision();
         }
@@ -73,18 +77,21 @@ public final class WatchLog {
                 .orElse(Long.MAX_VALUE);
     }
 
-    /** The highest revision that was delivered or announced; before the first one, what the watch skips. */
+    /**
+     * Returns the highest revision covered by an event or a progress notification, or the revision before the start if
+     * there is none.
+     */
     public long lastKnownRevision() {
-        return Math.max(lastTold, firstOwedRevision() - 1);
+        return Math.max(lastDeliveredRevision, startRevision() - 1);
     }
 
-    /** Whether the watch's client was told that it is over. */
+    /** Returns whether a canceled response was received. */
     public boolean isCanceled() {
         return canceled;
     }
 
-    /** The events that the watch is about. */
-    Predicate<Event> interest() {
+    /** Returns a predicate for the events that match the key range and the filters of the watch. */
+    Predicate<Event> eventFilter() {
         KeyRange range = KeyRange.of(request);
         boolean puts = !request.getFiltersList().contains(WatchCreateRequest.FilterType.NOPUT);
         boolean deletes = !request.getFiltersList().contains(WatchCreateRequest.FilterType.NODELETE);

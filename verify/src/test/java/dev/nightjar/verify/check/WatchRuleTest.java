@@ -14,13 +14,13 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Each promise is broken once, in the smallest way, and the break must be seen; a faultless log must pass. */
+/** Verifies that each rule detects a minimal violation and that valid logs pass. */
 class WatchRuleTest {
     private final History history = new History();
-    private WatchCreateRequest.Builder request = everything();
+    private WatchCreateRequest.Builder request = defaultRequest();
 
     @BeforeEach
-    void write() {
+    void populateHistory() {
         history.apply(2, Operation.put("a", "1"));
         history.apply(3, Operation.put("a", "2"), Operation.put("b", "2"));
         history.apply(4, Operation.delete("a"));
@@ -28,209 +28,218 @@ class WatchRuleTest {
         history.apply(6, Operation.put("z", "4"));
     }
 
-    private static WatchCreateRequest.Builder everything() {
+    private static WatchCreateRequest.Builder defaultRequest() {
         return WatchCreateRequest.newBuilder()
                 .setKey(ByteString.copyFromUtf8("a"))
                 .setRangeEnd(ByteString.copyFromUtf8("y"));
     }
 
     @Test
-    void a_faultless_log_passes() {
-        assertThat(broken(created(1), batch(2, 3), batch(4), progress(4), batch(5), progress(6), progress(6)))
+    void valid_log_passes() {
+        assertThat(violatedRules(created(1), batch(2, 3), batch(4), progress(4), batch(5), progress(6), progress(6)))
                 .isEmpty();
     }
 
     @Test
-    void a_faultless_log_with_previous_values_passes() {
+    void valid_log_with_previous_values_passes() {
         request.setPrevKv(true);
-        assertThat(broken(created(1), withPrevious(2, 3, 4, 5))).isEmpty();
+        assertThat(violatedRules(created(1), withPrevious(2, 3, 4, 5))).isEmpty();
     }
 
     @Test
-    void an_end_by_compaction_passes_when_it_took_something_away() {
+    void cancellation_passes_if_undelivered_revisions_were_compacted() {
         history.compacted(5);
-        assertThat(broken(created(1), batch(2, 3), canceled(5))).isEmpty();
+        assertThat(violatedRules(created(1), batch(2, 3), canceled(5))).isEmpty();
     }
 
     @Test
-    void lifecycle_sees_a_delivery_before_creation() {
-        assertThat(broken(batch(2), created(1))).contains("Lifecycle");
+    void lifecycle_detects_a_delivery_before_creation() {
+        assertThat(violatedRules(batch(2), created(1))).contains("Lifecycle");
     }
 
     @Test
-    void lifecycle_sees_a_second_creation() {
-        assertThat(broken(created(1), created(1))).containsExactly("Lifecycle");
+    void lifecycle_detects_a_second_creation() {
+        assertThat(violatedRules(created(1), created(1))).containsExactly("Lifecycle");
     }
 
     @Test
-    void lifecycle_sees_events_after_the_end() {
-        assertThat(broken(created(1), canceled(0), batch(2))).containsExactly("Lifecycle");
+    void lifecycle_detects_events_after_cancellation() {
+        assertThat(violatedRules(created(1), canceled(0), batch(2))).containsExactly("Lifecycle");
     }
 
     @Test
-    void lifecycle_sees_a_second_end() {
+    void lifecycle_detects_a_second_cancellation() {
         history.compacted(5);
-        assertThat(broken(created(1), canceled(5), canceled(5))).containsExactly("Lifecycle");
+        assertThat(violatedRules(created(1), canceled(5), canceled(5))).containsExactly("Lifecycle");
     }
 
     @Test
-    void lifecycle_sees_an_end_by_a_compaction_that_never_was() {
-        assertThat(broken(created(1), canceled(5))).containsExactly("Lifecycle");
+    void lifecycle_detects_cancellation_by_a_nonexistent_compaction() {
+        assertThat(violatedRules(created(1), canceled(5))).containsExactly("Lifecycle");
     }
 
     @Test
-    void lifecycle_sees_an_end_by_a_compaction_that_took_nothing_away() {
+    void lifecycle_detects_cancellation_by_a_compaction_of_delivered_revisions() {
         history.compacted(4);
-        assertThat(broken(created(1), batch(2, 3), canceled(4))).containsExactly("Lifecycle");
+        assertThat(violatedRules(created(1), batch(2, 3), canceled(4))).containsExactly("Lifecycle");
     }
 
     @Test
-    void ordered_sees_a_step_back() {
-        assertThat(broken(created(1), batch(2), batch(4), batch(3))).contains("Ordered");
+    void ordered_detects_a_decreasing_revision() {
+        assertThat(violatedRules(created(1), batch(2), batch(4), batch(3))).contains("Ordered");
     }
 
     @Test
-    void unique_sees_an_event_twice() {
-        assertThat(broken(created(1), batch(2), batch(2))).contains("Unique");
+    void unique_detects_a_duplicate_event() {
+        assertThat(violatedRules(created(1), batch(2), batch(2))).contains("Unique");
     }
 
     @Test
-    void atomic_sees_a_revision_in_two_responses() {
-        List<Event> both = history.at(3);
-        assertThat(broken(
+    void atomic_detects_a_revision_split_across_responses() {
+        List<Event> events = history.at(3);
+        assertThat(violatedRules(
                         created(1),
                         batch(2),
-                        response(stripped(both.subList(0, 1))),
-                        response(stripped(both.subList(1, 2)))))
+                        response(withoutPrevKv(events.subList(0, 1))),
+                        response(withoutPrevKv(events.subList(1, 2)))))
                 .containsExactly("Atomic", "HeaderRevision");
     }
 
     @Test
-    void reliable_sees_a_gap() {
-        assertThat(broken(created(1), batch(2), batch(4))).containsExactly("Reliable");
+    void reliable_detects_a_gap() {
+        assertThat(violatedRules(created(1), batch(2), batch(4))).containsExactly("Reliable");
     }
 
     @Test
-    void reliable_sees_half_a_revision() {
-        assertThat(broken(created(1), batch(2), response(stripped(history.at(3).subList(0, 1)))))
+    void reliable_detects_a_partial_revision() {
+        assertThat(violatedRules(
+                        created(1),
+                        batch(2),
+                        response(withoutPrevKv(history.at(3).subList(0, 1)))))
                 .containsExactly("Reliable");
     }
 
     @Test
-    void reliable_sees_the_wrong_order_inside_a_revision() {
-        assertThat(broken(created(1), batch(2), response(stripped(history.at(3).reversed()))))
+    void reliable_detects_reordering_within_a_revision() {
+        assertThat(violatedRules(
+                        created(1),
+                        batch(2),
+                        response(withoutPrevKv(history.at(3).reversed()))))
                 .containsExactly("Reliable");
     }
 
     @Test
-    void reliable_sees_an_event_from_before_the_start() {
-        assertThat(broken(created(2), batch(2, 3))).containsExactly("Reliable");
+    void reliable_detects_an_event_before_the_start_revision() {
+        assertThat(violatedRules(created(2), batch(2, 3))).containsExactly("Reliable");
     }
 
     @Test
-    void resumable_sees_a_late_start() {
+    void resumable_detects_a_late_start() {
         request.setStartRevision(2);
-        assertThat(broken(created(6), batch(4, 5))).contains("Resumable");
+        assertThat(violatedRules(created(6), batch(4, 5))).contains("Resumable");
     }
 
     @Test
-    void bookmarkable_sees_an_event_at_or_below_the_mark() {
-        assertThat(broken(created(1), batch(2), progress(3), batch(3))).containsExactly("Bookmarkable");
+    void bookmarkable_detects_an_event_at_or_below_the_progress_revision() {
+        assertThat(violatedRules(created(1), batch(2), progress(3), batch(3))).containsExactly("Bookmarkable");
     }
 
     @Test
-    void bookmarkable_sees_a_mark_that_goes_down() {
-        assertThat(broken(created(1), batch(2, 3, 4, 5), progress(6), progress(5)))
+    void bookmarkable_detects_a_decreasing_progress_revision() {
+        assertThat(violatedRules(created(1), batch(2, 3, 4, 5), progress(6), progress(5)))
                 .containsExactly("Bookmarkable");
     }
 
     @Test
-    void bookmarkable_sees_a_promise_of_what_has_not_come() {
-        assertThat(broken(created(1), batch(2), progress(5))).contains("Bookmarkable");
+    void bookmarkable_detects_progress_ahead_of_undelivered_events() {
+        assertThat(violatedRules(created(1), batch(2), progress(5))).contains("Bookmarkable");
     }
 
     @Test
-    void bookmarkable_sees_progress_before_a_future_start() {
+    void bookmarkable_detects_progress_below_a_future_start_revision() {
         request.setStartRevision(9);
-        assertThat(broken(created(6), progress(6))).containsExactly("Bookmarkable");
+        assertThat(violatedRules(created(6), progress(6))).containsExactly("Bookmarkable");
     }
 
     @Test
-    void header_revision_may_cover_changes_that_the_watch_does_not_want() {
+    void header_revision_may_cover_filtered_events() {
         request.addFilters(WatchCreateRequest.FilterType.NODELETE);
-        assertThat(broken(created(1), withHeader(4, 2, 3), withHeader(6, 5))).isEmpty();
+        assertThat(violatedRules(created(1), withHeader(4, 2, 3), withHeader(6, 5)))
+                .isEmpty();
     }
 
     @Test
-    void header_revision_sees_a_header_that_covers_an_undelivered_event() {
-        assertThat(broken(created(1), withHeader(4, 2, 3), withHeader(5, 4, 5))).containsExactly("HeaderRevision");
+    void header_revision_detects_a_header_that_covers_an_undelivered_event() {
+        assertThat(violatedRules(created(1), withHeader(4, 2, 3), withHeader(5, 4, 5)))
+                .containsExactly("HeaderRevision");
     }
 
     @Test
-    void header_revision_sees_a_header_below_the_last_event() {
-        assertThat(broken(created(1), withHeader(2, 2, 3))).containsExactly("HeaderRevision");
+    void header_revision_detects_a_header_below_the_last_event() {
+        assertThat(violatedRules(created(1), withHeader(2, 2, 3))).containsExactly("HeaderRevision");
     }
 
     @Test
-    void filtered_sees_a_key_out_of_range() {
-        assertThat(broken(created(5), batch(6))).contains("Filtered");
+    void filtered_detects_a_key_out_of_range() {
+        assertThat(violatedRules(created(5), batch(6))).contains("Filtered");
     }
 
     @Test
-    void filtered_sees_a_type_that_was_filtered_away() {
+    void filtered_detects_an_excluded_event_type() {
         request.addFilters(WatchCreateRequest.FilterType.NODELETE);
-        assertThat(broken(created(3), batch(4))).contains("Filtered");
+        assertThat(violatedRules(created(3), batch(4))).contains("Filtered");
     }
 
     @Test
-    void content_sees_a_wrong_value_a_wrong_version_and_a_wrong_creation() {
-        Event right = stripped(history.at(5)).getFirst();
-        Event.Builder value = right.toBuilder();
+    void content_detects_a_wrong_value_version_or_create_revision() {
+        Event correct = withoutPrevKv(history.at(5)).getFirst();
+        Event.Builder value = correct.toBuilder();
         value.getKvBuilder().setValue(ByteString.copyFromUtf8("other"));
-        Event.Builder version = right.toBuilder();
+        Event.Builder version = correct.toBuilder();
         version.getKvBuilder().setVersion(9);
-        Event.Builder creation = right.toBuilder();
+        Event.Builder creation = correct.toBuilder();
         creation.getKvBuilder().setCreateRevision(2);
         for (Event.Builder wrong : List.of(value, version, creation)) {
-            assertThat(broken(created(4), response(List.of(wrong.build())))).containsExactly("Content");
+            assertThat(violatedRules(created(4), response(List.of(wrong.build()))))
+                    .containsExactly("Content");
         }
     }
 
     @Test
-    void content_sees_a_deletion_that_carries_a_value() {
-        Event.Builder wrong = stripped(history.at(4)).getFirst().toBuilder();
+    void content_detects_a_delete_event_with_a_value() {
+        Event.Builder wrong = withoutPrevKv(history.at(4)).getFirst().toBuilder();
         wrong.getKvBuilder().setValue(ByteString.copyFromUtf8("2"));
-        assertThat(broken(created(3), response(List.of(wrong.build())))).containsExactly("Content");
+        assertThat(violatedRules(created(3), response(List.of(wrong.build())))).containsExactly("Content");
     }
 
     @Test
-    void previous_value_sees_that_it_is_missing() {
+    void previous_value_detects_a_missing_value() {
         request.setPrevKv(true);
-        assertThat(broken(created(3), batch(4))).containsExactly("PreviousValue");
+        assertThat(violatedRules(created(3), batch(4))).containsExactly("PreviousValue");
     }
 
     @Test
-    void previous_value_may_be_missing_where_a_compaction_has_passed() {
+    void previous_value_may_be_missing_at_the_compacted_revision() {
         request.setPrevKv(true);
         history.compacted(4);
-        assertThat(broken(created(3), batch(4, 5))).isEmpty();
+        assertThat(violatedRules(created(3), batch(4, 5))).isEmpty();
     }
 
     @Test
-    void previous_value_sees_one_that_was_not_asked_for() {
-        assertThat(broken(created(3), withPrevious(4))).containsExactly("PreviousValue");
+    void previous_value_detects_an_unrequested_value() {
+        assertThat(violatedRules(created(3), withPrevious(4))).containsExactly("PreviousValue");
     }
 
     @Test
-    void previous_value_sees_a_wrong_one() {
+    void previous_value_detects_a_wrong_value() {
         request.setPrevKv(true);
         Event.Builder wrong = history.at(4).getFirst().toBuilder();
         wrong.getPrevKvBuilder().setValue(ByteString.copyFromUtf8("1"));
-        assertThat(broken(created(3), response(List.of(wrong.build())))).containsExactly("PreviousValue");
+        assertThat(violatedRules(created(3), response(List.of(wrong.build())))).containsExactly("PreviousValue");
     }
 
-    /** The names of the rules that the log breaks, each once. */
-    private List<String> broken(Delivery... deliveries) {
+    /** Returns the distinct names of the rules that the deliveries violate. */
+    private List<String> violatedRules(Delivery... deliveries) {
         WatchLog log = new WatchLog(request.build());
         Arrays.asList(deliveries).forEach(log::add);
         return WatchChecks.ALL.violations(log, history).stream()
@@ -256,11 +265,11 @@ class WatchRuleTest {
     }
 
     private Delivery withHeader(long headerRevision, long... revisions) {
-        return new Delivery.Events(headerRevision, stripped(events(revisions)));
+        return new Delivery.Events(headerRevision, withoutPrevKv(events(revisions)));
     }
 
     private Delivery batch(long... revisions) {
-        return response(stripped(events(revisions)));
+        return response(withoutPrevKv(events(revisions)));
     }
 
     private Delivery withPrevious(long... revisions) {
@@ -274,7 +283,7 @@ class WatchRuleTest {
                 .toList();
     }
 
-    private static List<Event> stripped(List<Event> events) {
+    private static List<Event> withoutPrevKv(List<Event> events) {
         return events.stream()
                 .map(event -> event.toBuilder().clearPrevKv().build())
                 .toList();

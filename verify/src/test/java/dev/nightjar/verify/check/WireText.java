@@ -12,10 +12,10 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Watch responses as short lines, so that a scenario reads as the text that it expects; stateless.
+ * Formats watch responses as single lines, so that tests can state their expectations as text.
  *
  * <pre>
- * #0 @1 created                            watch id 0, header revision 1
+ * #0 @1 created                            watch ID 0, header revision 1
  * #0 @2 PUT foo=bar c2 m2 v1               create revision, mod revision, version
  * #0 @3 DELETE foo m3 prev foo=bar c2 m2 v1
  * #-1 @3 created canceled "mvcc: watcher range is empty"
@@ -57,28 +57,31 @@ public final class WireText {
         return String.join(" ", parts);
     }
 
-    /** The events of one response. */
+    /** Formats each event of a response. */
     public static List<String> events(WatchResponse response) {
         return response.getEventsList().stream().map(WireText::of).toList();
     }
 
-    /** The events of several responses, one after the other. */
+    /** Formats each event of several responses, in order. */
     public static List<String> events(List<WatchResponse> responses) {
         return responses.stream().flatMap(response -> events(response).stream()).toList();
     }
 
     public static String of(Event event) {
         KeyValue kv = event.getKv();
-        String what = switch (event.getType()) {
+        String description = switch (event.getType()) {
             case PUT -> "PUT " + of(kv);
-            case DELETE -> "DELETE " + deleted(kv);
+            case DELETE -> "DELETE " + formatDeleted(kv);
             case UNRECOGNIZED -> "UNRECOGNIZED " + of(kv);
         };
-        return event.hasPrevKv() ? what + " prev " + of(event.getPrevKv()) : what;
+        return event.hasPrevKv() ? description + " prev " + of(event.getPrevKv()) : description;
     }
 
-    /** A deletion carries a key and a revision; anything else shows, so that a test can see that it is wrong. */
-    private static String deleted(KeyValue kv) {
+    /**
+     * Formats the key and revision of a delete event. If any other field is set, formats all fields so that the test
+     * fails.
+     */
+    private static String formatDeleted(KeyValue kv) {
         KeyValue expected = KeyValue.newBuilder()
                 .setKey(kv.getKey())
                 .setModRevision(kv.getModRevision())
@@ -98,7 +101,7 @@ public final class WireText {
                         lease);
     }
 
-    /** Printable bytes as they are, others as {@code \xHH}; long values by their length. */
+    /** Formats bytes as ASCII with {@code \xHH} escapes. A long value is replaced by its length. */
     public static String text(ByteString bytes) {
         if (bytes.size() > 200) {
             return "<" + bytes.size() + " bytes>";

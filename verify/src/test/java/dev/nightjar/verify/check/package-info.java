@@ -3,8 +3,9 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * Recorders of what watches delivered, and checkers of what a watch promises. Start reading at {@code History} (what
- * happened), {@code WatchLog} (what one watch delivered) and {@code WatchRule} (one promise each).
+ * Recorders and checkers for client-observed histories: watch guarantees, linearizability and lease expiry. Start with
+ * {@code History} (the model of the store), {@code WatchLog} (the responses to one watch) and {@code WatchRule} (the
+ * guarantees).
  */
 @NullMarked
 package dev.nightjar.verify.check;

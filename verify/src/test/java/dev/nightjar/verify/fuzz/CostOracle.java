@@ -46,14 +46,14 @@ final class CostOracle {
     void check(byte[] input) throws Exception {
         String violation = measure(input, false);
         for (int attempt = 1; violation != null && attempt < ATTEMPTS; attempt++) {
-            violation = measure(input, attempt > 1); // usually a first use of some code, which needs no reset
+            violation = measure(input, attempt > 1); // usually caused by class loading, which needs no reset
         }
         if (violation != null) {
             throw new AssertionError(violation);
         }
     }
 
-    /** Runs an input once; returns which limit it exceeded, or null. */
+    /** Runs an input once. Returns a description of the exceeded limit, or null. */
     private @Nullable String measure(byte[] input, boolean reset) throws Exception {
         target.prepare(reset);
         long bytesBefore = allocatedBytes();

@@ -20,9 +20,12 @@ import org.junit.jupiter.api.condition.OS;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** No input makes a decoder throw unexpectedly, stop the server, or cost more than {@link CostOracle} allows. */
+/**
+ * Verifies that no input makes a decoder throw unexpectedly, stop the server, or exceed the limits of
+ * {@link CostOracle}.
+ */
 @EnabledOnOs(OS.LINUX)
-@Timeout(value = 1, unit = TimeUnit.DAYS) // the process has a limit that fits the length of the run
+@Timeout(value = 1, unit = TimeUnit.DAYS) // the Jazzer process has its own timeout, based on the length of the run
 class DecoderFuzzTest {
     /** System property: a file with one input, to run instead of fuzzing. */
     static final String REPLAY_PROPERTY = "nightjar.fuzz.replay";
@@ -65,8 +68,8 @@ class DecoderFuzzTest {
         long seed = Seeds.seed();
         LOG.info("fuzzing {} with -D{}={}", target, Seeds.PROPERTY, seed);
         long seconds = Long.getLong(SECONDS_PROPERTY, 0);
-        String length = seconds > 0 ? "-max_total_time=" + seconds : "-runs=" + DEFAULT_RUNS;
-        String output = jazzer.fuzz(seed, length, Duration.ofMinutes(9).plusSeconds(seconds));
+        String stopOption = seconds > 0 ? "-max_total_time=" + seconds : "-runs=" + DEFAULT_RUNS;
+        String output = jazzer.fuzz(seed, stopOption, Duration.ofMinutes(9).plusSeconds(seconds));
         output.lines().filter(line -> line.matches("#\\d+\\s+(INITED|DONE) .*")).forEach(LOG::info);
 
         assertThat(output.lines().filter(line -> line.contains("Failed to instrument")))

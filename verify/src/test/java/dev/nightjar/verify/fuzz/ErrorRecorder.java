@@ -17,9 +17,9 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
-/** Collects the errors of the server's threads: those that end a thread, and those that are only logged. */
+/** Collects uncaught exceptions and logged errors of the server's threads. */
 final class ErrorRecorder extends AppenderBase<ILoggingEvent> {
-    /** Decoders reject input with other exceptions; these mean that a check is missing. */
+    /** Exceptions that indicate missing validation. Decoders reject malformed input with other types. */
     private static final List<Class<? extends Throwable>> BUGS = List.of(
             Error.class,
             ArithmeticException.class,
@@ -30,7 +30,9 @@ final class ErrorRecorder extends AppenderBase<ILoggingEvent> {
             NullPointerException.class);
 
     /**
-     * @param fatal whether a thread ended, or an {@link Error} was thrown
+     * A recorded error.
+     *
+     * @param fatal whether a thread died or an {@link Error} was thrown
      */
     record Failure(String message, @Nullable Throwable cause, boolean fatal) {}
 
@@ -62,12 +64,12 @@ final class ErrorRecorder extends AppenderBase<ILoggingEvent> {
         logger.addAppender(this);
     }
 
-    /** Forgets what was recorded. The first call starts the recording. */
+    /** Discards the recorded failures. The first call installs the recorder. */
     static void clear() {
         INSTANCE.failures.clear();
     }
 
-    /** Forgets what was recorded, and fails if any of it is unexpected. */
+    /** Drains the recorded failures and throws on the first unexpected one. */
     static void failOn(Predicate<Failure> unexpected) {
         for (Failure next = INSTANCE.failures.poll(); next != null; next = INSTANCE.failures.poll()) {
             if (unexpected.test(next)) {

@@ -6,7 +6,7 @@ package dev.nightjar.verify.fuzz;
 
 import java.util.List;
 
-/** Turns the fuzzer's inputs into traffic for one protocol. Used by one thread. */
+/** Converts fuzzer inputs into traffic for one protocol. Not thread-safe. */
 interface FuzzTarget {
     /**
      * The work that an input legitimately causes, from which {@link CostOracle} derives its limits.
@@ -16,16 +16,16 @@ interface FuzzTarget {
      */
     record Traffic(long bytes, int requests) {}
 
-    /** The initial corpus. Needs no server. */
+    /** Returns the initial corpus. Does not require a running server. */
     List<byte[]> seeds();
 
-    /** Fails unless a valid request is served, so that a target cannot go on fuzzing an error path unnoticed. */
+    /** Fails unless a valid request is served. Guards against a broken target that exercises only error paths. */
     void checkValidRequest() throws Exception;
 
     /**
-     * Does the work before an input that is not part of its cost.
+     * Performs the setup for an input, which is excluded from its cost.
      *
-     * @param reset whether to discard the state that earlier inputs have left
+     * @param reset whether to discard the state left by earlier inputs
      */
     void prepare(boolean reset) throws Exception;
 

@@ -37,16 +37,19 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A single-member server in the fuzzer's JVM, reached through its real sockets. Authentication is off, so that every
- * method gets to parse its request. It is replaced when inputs have changed it too much. Used by one thread.
+ * A single-member server in the fuzzer's JVM, accessed through real sockets. Authentication is disabled so that every
+ * method parses its request. The server is replaced periodically to discard the state left by inputs. Not thread-safe.
  */
 final class FuzzedServer {
-    /** Inputs can raise alarms, enable authentication or fill the store, which would shield code from later ones. */
+    /**
+     * Connections before the server is replaced. Inputs can raise alarms, enable authentication or fill the store,
+     * which would make code unreachable for later inputs.
+     */
     private static final int MAX_CONNECTIONS = 1000;
 
     private static final long MAX_BYTES = 64 << 20;
 
-    /** So much fits into any socket buffer, and is kept for {@link Response#require}. */
+    /** Fits into any socket buffer. A prefix of this length is retained for {@link Response#assertContains}. */
     private static final int SHORT_RESPONSE_BYTES = 4096;
 
     private final ByteBuffer readBuffer = ByteBuffer.allocateDirect(64 << 10);
@@ -54,19 +57,27 @@ final class FuzzedServer {
     private int connections;
     private long transferredBytes;
 
-    /** @param hasPeers set when the server has tried to reach another member */
+    /**
+     * A running server.
+     *
+     * @param hasPeers set once the server has tried to contact another member
+     */
     private record Instance(NightjarServer server, Path directory, Identity identity, AtomicBoolean hasPeers) {}
 
-    /** @param start the first bytes, one character each */
+    /**
+     * The bytes received on one connection.
+     *
+     * @param start the first bytes, decoded as ISO-8859-1
+     */
     record Response(long bytes, String start) {
-        void require(String text) {
+        void assertContains(String text) {
             if (!start.contains(text)) {
                 throw new AssertionError("expected " + text + " in the response " + start);
             }
         }
     }
 
-    /** Makes sure that a usable server runs; a new one if {@code reset} is set. */
+    /** Ensures that a usable server is running. If {@code reset} is set, it is one that has received no input. */
     void prepare(boolean reset) throws IOException, ConfigException, StartFailure, UnusableFilesException {
         Instance current = instance;
         if ((reset && connections > 0)
@@ -99,7 +110,7 @@ final class FuzzedServer {
         connections = 0;
         transferredBytes = 0;
         OtherThreads.awaitIdle();
-        ErrorRecorder.clear(); // the previous server may have been stopped in the middle of its work
+        ErrorRecorder.clear(); // aborting the previous server may have caused errors
     }
 
     void close() {
@@ -139,7 +150,7 @@ final class FuzzedServer {
         return response;
     }
 
-    /** Fails if the server has stopped, unless it was asked to by its removal from the cluster. */
+    /** Fails if the server has stopped for any reason other than its removal from the cluster. */
     void requireRunning() {
         CompletableFuture<Throwable> stopped = running().server().stopped();
         if (stopped.isDone() && !(stopped.join() instanceof MemberRemovedException)) {
@@ -147,13 +158,14 @@ final class FuzzedServer {
         }
     }
 
-    /** Uses one connection. Each part is sent when the server is done with the one before. */
+    /** Sends the parts on one connection, waiting for the server to become idle after each. */
     private Response exchange(SocketAddress address, byte[]... parts) throws IOException {
         connections++;
         var response = new ResponseSink();
         try (SocketChannel socket = SocketChannel.open(address)) {
             socket.setOption(StandardSocketOptions.TCP_NODELAY, true);
-            socket.setOption(StandardSocketOptions.SO_LINGER, 0); // TIME_WAIT would use up the ports
+            socket.setOption(
+                    StandardSocketOptions.SO_LINGER, 0); // sockets in TIME_WAIT would exhaust the ephemeral ports
             socket.configureBlocking(false);
             for (byte[] part : parts) {
                 transferredBytes += part.length;
@@ -167,7 +179,7 @@ final class FuzzedServer {
         return new Response(response.bytes, response.start.toString());
     }
 
-    /** Reads and writes what is possible without waiting; returns whether that may have given the server work. */
+    /** Reads and writes without blocking. Returns whether this may have created work for the server. */
     private boolean transfer(SocketChannel socket, ByteBuffer unsent, ResponseSink response) {
         long read = response.bytes;
         int written = unsent.position();
@@ -194,18 +206,18 @@ final class FuzzedServer {
         }
     }
 
-    /** Serves requests of peers but sends none: their addresses are made up by the fuzzer. */
+    /** Serves peer requests but sends none, because peer addresses are generated by the fuzzer. */
     private record InboundOnly(PeerNetwork network, AtomicBoolean hasPeers) implements PeerNetwork {
         @Override
         public CompletableFuture<ByteBuffer> send(
-                MemberId target, PeerLane lane, ByteBuffer request, Duration timeout) {
+                MemberId target, PeerLane channel, ByteBuffer request, Duration timeout) {
             hasPeers.set(true);
-            return PeerNetwork.none().send(target, lane, request, timeout);
+            return PeerNetwork.none().send(target, channel, request, timeout);
         }
 
         @Override
-        public void serve(PeerLane lane, PeerHandler handler) {
-            network.serve(lane, handler);
+        public void serve(PeerLane channel, PeerHandler handler) {
+            network.serve(channel, handler);
         }
 
         @Override

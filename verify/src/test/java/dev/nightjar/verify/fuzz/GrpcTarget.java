@@ -11,14 +11,14 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** HTTP/2, gRPC framing, gzip, and the request messages of all methods. */
+/** Fuzzes HTTP/2, gRPC framing, gzip, and the request messages of all methods. */
 final class GrpcTarget implements FuzzTarget {
     private static final String GRPC = "application/grpc";
 
     private enum Mode {
         /** The payload is the {@link Template} of one message. */
         MESSAGE,
-        /** The same, compressed. */
+        /** Like {@code MESSAGE}, but compressed with gzip. */
         GZIP_MESSAGE,
         /** The payload is the content of a call's DATA frames. */
         STREAM,
@@ -79,7 +79,7 @@ final class GrpcTarget implements FuzzTarget {
                 put,
                 Http2Frames.grpcMessage(true, Samples.valid(put.getInputType()).toByteArray()));
         server.sendAsClient(request);
-        server.sendAsClient(request).require("value"); // the previous one
+        server.sendAsClient(request).assertContains("value"); // the previous value, written by the first put
     }
 
     @Override
@@ -107,7 +107,7 @@ final class GrpcTarget implements FuzzTarget {
     }
 
     private static byte[] call(MethodDescriptor method, byte[] messages) {
-        // A stream that is closed at once would end before it has sent its responses.
+        // Half-closing a client stream immediately would end the call before the responses are sent.
         int flags = method.toProto().getClientStreaming() ? 0 : Http2Frames.END_STREAM;
         return Bytes.concat(
                 Http2Frames.PREFACE,

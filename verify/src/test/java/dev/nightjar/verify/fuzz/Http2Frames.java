@@ -21,14 +21,17 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.zip.GZIPOutputStream;
 
-/** Encodes the client's side of an HTTP/2 connection, without waiting for anything from the server. */
+/** Encodes the client side of an HTTP/2 connection, independently of any frames from the server. */
 final class Http2Frames {
     static final int END_STREAM = Http2Flags.END_STREAM;
 
     private static final int HEADER_BYTES = 9;
     private static final int MAX_FRAME_BYTES = 16 << 10;
 
-    /** Opens the client's windows fully, and acknowledges the server's settings. */
+    /**
+     * The connection preface. It also maximizes the client's flow-control windows and acknowledges the server's
+     * settings.
+     */
     static final byte[] PREFACE = Bytes.concat(
             Template.text("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
             frame(Http2FrameTypes.SETTINGS, 0, 0, new byte[] {0, 4, 0x7f, 0, 0, 0}),
@@ -46,16 +49,16 @@ final class Http2Frames {
                 .array();
     }
 
-    /** The HEADERS frame of a POST; {@code more} has names and values in turn. */
-    static byte[] headers(int stream, String path, String contentType, String... more) {
+    /** Returns the HEADERS frame of a POST. Additional headers are given as alternating names and values. */
+    static byte[] headers(int stream, String path, String contentType, String... extraHeaders) {
         Http2Headers headers = new DefaultHttp2Headers(false)
                 .method("POST")
                 .scheme("http")
                 .authority("localhost")
                 .path(path)
                 .add("content-type", contentType);
-        for (int i = 0; i < more.length; i += 2) {
-            headers.add(more[i], more[i + 1]);
+        for (int i = 0; i < extraHeaders.length; i += 2) {
+            headers.add(extraHeaders[i], extraHeaders[i + 1]);
         }
         ByteBuf block = Unpooled.buffer();
         try (var encoder = new DefaultHttp2HeadersEncoder((_, _) -> true)) { // independent of the dynamic table
@@ -66,7 +69,7 @@ final class Http2Frames {
         return frame(Http2FrameTypes.HEADERS, Http2Flags.END_HEADERS, stream, ByteBufUtil.getBytes(block));
     }
 
-    /** DATA frames; the last one has the flags. */
+    /** Splits the bytes into DATA frames and sets the flags on the last one. */
     static byte[] data(int stream, int flags, byte[] bytes) {
         var out = new ByteArrayOutputStream();
         int start = 0;
@@ -79,7 +82,7 @@ final class Http2Frames {
         return out.toByteArray();
     }
 
-    /** A message behind gRPC's prefix. */
+    /** Returns a length-prefixed gRPC message. */
     static byte[] grpcMessage(boolean gzip, byte[] message) {
         byte[] body = gzip ? gzip(message) : message;
         return Bytes.concat(grpcPrefix(gzip, body.length), body);
@@ -99,12 +102,14 @@ final class Http2Frames {
         return out.toByteArray();
     }
 
-    /** The number of HEADERS frames in what may be a sequence of frames. */
+    /** Counts the HEADERS frames in a possibly malformed sequence of frames. */
     static int countRequests(byte[] frames) {
         int requests = 0;
         ByteBuffer in = ByteBuffer.wrap(frames);
-        for (int at = 0; at + HEADER_BYTES <= frames.length; at += HEADER_BYTES + (in.getInt(at) >>> 8)) {
-            requests += frames[at + 3] == Http2FrameTypes.HEADERS ? 1 : 0;
+        for (int offset = 0;
+                offset + HEADER_BYTES <= frames.length;
+                offset += HEADER_BYTES + (in.getInt(offset) >>> 8)) {
+            requests += frames[offset + 3] == Http2FrameTypes.HEADERS ? 1 : 0;
         }
         return requests;
     }

@@ -12,10 +12,10 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * How all targets read an input: two bytes that select what is sent, then the payload.
+ * The input format of all targets: two selector bytes followed by the payload.
  *
  * @param mode how the payload is framed
- * @param selector the method or the type of message
+ * @param selector the method or message type
  */
 record Input(int mode, int selector, byte[] payload) {
     private static final int HEADER_BYTES = 2;
@@ -38,7 +38,7 @@ record Input(int mode, int selector, byte[] payload) {
         return choices.get(selector % choices.size());
     }
 
-    /** How often the payload contains a text. */
+    /** Counts the occurrences of {@code text} in the payload. */
     int count(String text) {
         return new String(payload, ISO_8859_1).split(Pattern.quote(text), -1).length - 1;
     }

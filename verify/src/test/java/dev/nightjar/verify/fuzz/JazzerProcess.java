@@ -22,12 +22,14 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Runs Jazzer on one target in a JVM of its own, with its files under {@code target/fuzz/<target>}. */
+/** Runs Jazzer on one target in a separate JVM. Its files are stored under {@code target/fuzz/<target>}. */
 final class JazzerProcess {
-    /** Longer inputs add little, as a {@link Template} can stand for large ones. */
+    /** Longer inputs add little, because a short {@link Template} can expand to a large request. */
     private static final int MAX_INPUT_BYTES = 4096;
 
-    /** Wall time after which an input counts as a hang. {@link CostOracle} is what finds slow ones. */
+    /**
+     * Wall time after which an input counts as a hang. Inputs that are merely slow are detected by {@link CostOracle}.
+     */
     private static final int HANG_SECONDS = 120;
 
     private static final Pattern FINDING = Pattern.compile("Test unit written to (\\S+)");
@@ -51,7 +53,10 @@ final class JazzerProcess {
             "io.netty.handler.codec.**",
             PlantedTarget.class.getName());
 
-    /** Large libraries of other tests. Jazzer reads every class on its class path, twice, before it starts. */
+    /**
+     * Large libraries that only other tests need. They are excluded because Jazzer scans its entire class path twice at
+     * startup.
+     */
     private static final Pattern UNUSED_JARS = Pattern.compile(
             ".*/(archunit|assertj|bcpkix|bcprov|bcutil|byte-buddy|grpc-core|jackson|jetcd|junit-platform|picocli|vertx)[^/]*\\.jar");
 
@@ -64,14 +69,14 @@ final class JazzerProcess {
     }
 
     /**
-     * Fuzzes, starting from the target's seeds.
+     * Fuzzes the target, starting from its seeds.
      *
-     * @param length libFuzzer's option for when to stop
-     * @param limit wall time for the process
+     * @param stopOption the libFuzzer option that limits the run
+     * @param timeout wall-clock timeout for the process
      * @return Jazzer's output
      * @throws AssertionError on a finding
      */
-    String fuzz(long seed, String length, Duration limit) throws IOException {
+    String fuzz(long seed, String stopOption, Duration timeout) throws IOException {
         Path corpus = Files.createDirectories(directory.resolve("corpus"));
         try (Stream<Path> files = Files.list(corpus)) {
             for (Path file : files.toList()) {
@@ -83,7 +88,7 @@ final class JazzerProcess {
             assertThat(seeds.get(i).length).isLessThanOrEqualTo(MAX_INPUT_BYTES);
             Files.write(corpus.resolve("seed-" + i), seeds.get(i));
         }
-        return run(limit, "-seed=" + seed, length, corpus.toString());
+        return run(timeout, "-seed=" + seed, stopOption, corpus.toString());
     }
 
     /** Runs one input; throws {@link AssertionError} if it is a finding. */
@@ -92,7 +97,7 @@ final class JazzerProcess {
         run(Duration.ofSeconds(2 * HANG_SECONDS), input.toAbsolutePath().toString());
     }
 
-    private String run(Duration limit, String... arguments) throws IOException {
+    private String run(Duration timeout, String... arguments) throws IOException {
         List<String> command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "@" + ToolCache.module().resolve("../dist/tree/lib/common.options"),
@@ -105,7 +110,7 @@ final class JazzerProcess {
                 "-XX:-OmitStackTraceInFastThrow",
                 "-Dio.netty.allocator.type=unpooled",
                 "-Dio.netty.leakDetection.level=disabled",
-                "-Djdk.net.hosts.file=/dev/null", // host names made up by the fuzzer are not looked up
+                "-Djdk.net.hosts.file=/dev/null", // prevents DNS lookups of fuzzed host names
                 "-D" + FuzzDriver.TARGET_PROPERTY + "=" + target,
                 "-cp",
                 classPath(),
@@ -117,13 +122,13 @@ final class JazzerProcess {
                 "--custom_hook_includes=" + DirectMemoryHook.CALLERS,
                 "--reproducer_path=" + directory,
                 "-artifact_prefix=" + directory + "/",
-                "-rss_limit_mb=0", // it compares the peak RSS, which a process inherits from the test JVM
+                "-rss_limit_mb=0", // libFuzzer checks the peak RSS, which is inherited from the test JVM
                 "-max_len=" + MAX_INPUT_BYTES,
                 "-timeout=" + HANG_SECONDS,
                 "-entropic_scale_per_exec_time=1",
                 "-reload=0"));
         command.addAll(List.of(arguments));
-        Commands.Result result = Commands.attempt(ToolCache.module(), limit, command, Map.of());
+        Commands.Result result = Commands.attempt(ToolCache.module(), timeout, command, Map.of());
         String output = result.output() + result.errors();
         Path log = Files.writeString(directory.resolve("jazzer.log"), output);
         if (result.exitCode() != 0) {

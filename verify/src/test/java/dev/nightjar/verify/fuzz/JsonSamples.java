@@ -13,13 +13,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 
-/** Requests for the JSON gateway, which the HTTP and the WebSocket target share. */
+/** Sample requests for the JSON gateway, shared by the HTTP and WebSocket targets. */
 final class JsonSamples {
     private static final Map<String, MethodDescriptor> METHODS = Samples.gatewayPaths();
 
     static final List<String> PATHS = List.copyOf(METHODS.keySet());
 
-    /** A stream may hold any number of messages, each with a cost of its own; so it is not expanded as far. */
+    /** Lower expansion limit for streams, which can hold any number of messages that each have a fixed cost. */
     private static final int MAX_STREAM_BYTES = 12 << 10;
 
     private JsonSamples() {}
@@ -28,7 +28,7 @@ final class JsonSamples {
         return Objects.requireNonNull(METHODS.get(path), path);
     }
 
-    /** The request body that a template stands for. */
+    /** Expands a template into a request body. */
     static byte[] body(String path, byte[] template) {
         boolean stream = method(path).toProto().getClientStreaming();
         return Template.expand(template, stream ? MAX_STREAM_BYTES : 2 * Samples.MAX_MESSAGE_BYTES);
@@ -45,7 +45,7 @@ final class JsonSamples {
         }
     }
 
-    /** A valid request for every path, and costly shapes. */
+    /** Returns a valid request for every path, plus requests that are expensive to parse. */
     static List<byte[]> seeds(Enum<?> mode) {
         List<byte[]> seeds = new ArrayList<>();
         for (String path : PATHS) {

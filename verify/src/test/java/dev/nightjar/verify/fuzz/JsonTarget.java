@@ -10,12 +10,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** HTTP/1.1, the JSON gateway, and the other HTTP endpoints of the client port. */
+/** Fuzzes HTTP/1.1, the JSON gateway, and the other HTTP endpoints of the client port. */
 final class JsonTarget implements FuzzTarget {
     private enum Mode {
         /** The payload is the {@link Template} of a request body. */
         BODY,
-        /** The payload is all that the connection carries. */
+        /** The payload is sent on the connection as is. */
         CONNECTION
     }
 
@@ -45,7 +45,7 @@ final class JsonTarget implements FuzzTarget {
     @Override
     public void checkValidRequest() throws IOException {
         byte[] request = post("/v3/kv/put", JsonSamples.valid("/v3/kv/put"));
-        server.sendAsClient(request).require("\"revision\":\"2\"");
+        server.sendAsClient(request).assertContains("\"revision\":\"2\"");
     }
 
     @Override

@@ -19,7 +19,7 @@ import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
-/** Observes all threads of this process except the caller, which is always the same. Linux only. */
+/** Measures all threads of this process except the caller, which must always be the same thread. Linux only. */
 final class OtherThreads {
     private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
     private static final long MIN_POLL_NANOS = 50_000;
@@ -37,7 +37,7 @@ final class OtherThreads {
         return THREADS.getTotalThreadAllocatedBytes() - THREADS.getCurrentThreadAllocatedBytes();
     }
 
-    /** CPU time of the live Java threads; the compiler and the garbage collector are not among them. */
+    /** Returns the CPU time of the live Java threads, which excludes the JIT compiler and the garbage collector. */
     static long cpuNanos() {
         long self = Thread.currentThread().threadId();
         long[] others = Arrays.stream(THREADS.getAllThreadIds())
@@ -49,9 +49,10 @@ final class OtherThreads {
     }
 
     /**
-     * Waits until all threads sleep at the same time. A malformed request may never get a response, so this is the only
-     * sign that the server is done with it. The kernel is asked, because {@link Thread#getState} shows an idle event
-     * loop as runnable, and a thread that waits for a CPU after a wake-up as waiting.
+     * Waits until all threads are asleep at the same time. A malformed request may never get a response, so this is the
+     * only indication that the server has processed it. Thread states are read from procfs, because
+     * {@link Thread#getState} reports an idle event loop as runnable, and a woken thread that is not yet scheduled as
+     * waiting.
      */
     static void awaitIdle() throws IOException {
         long nanos = cpuNanos();
@@ -67,7 +68,10 @@ final class OtherThreads {
         } while (nanos != before);
     }
 
-    /** Opening them for each poll would cost more than most inputs do. */
+    /**
+     * Returns the threads' stat files. They are cached, because opening them for each poll would cost more than most
+     * inputs.
+     */
     private static List<FileChannel> statFiles() throws IOException {
         long started = THREADS.getTotalStartedThreadCount();
         if (started != startedThreads) {
@@ -90,7 +94,7 @@ final class OtherThreads {
                 STAT_FILES.add(FileChannel.open(task.resolve("stat")));
             }
         } catch (IOException e) {
-            startedThreads = 0; // the thread has exited; list them again
+            startedThreads = 0; // the thread has exited; force a rescan
         }
     }
 
@@ -99,7 +103,7 @@ final class OtherThreads {
         try {
             stat.read(start, 0);
         } catch (IOException e) {
-            startedThreads = 0; // as above
+            startedThreads = 0; // the thread has exited; force a rescan
             return false;
         }
         String text = new String(start.array(), ISO_8859_1);

@@ -49,22 +49,24 @@ import java.util.Map;
 import java.util.zip.CRC32C;
 
 /**
- * The peer port: its frames, Raft and snapshot messages, forwarded proposals, queries and HTTP endpoints. The target
- * supplies what the fuzzer cannot guess: the IDs in the headers, checksums, and the leader's term.
+ * Fuzzes the peer port: framing, Raft and snapshot messages, forwarded proposals, queries and HTTP endpoints. The
+ * target supplies what the fuzzer cannot guess: the IDs in the headers, checksums, and the leader's term.
  */
 final class PeerTarget implements FuzzTarget {
-    private static final List<PeerLane> LANES = List.of(PeerLane.values());
+    private static final List<PeerLane> CHANNELS = List.of(PeerLane.values());
 
     private static final long SENDER = 2;
-    private static final String SENDER_IN_RAFT = "m2:1";
+    private static final String SENDER_PEER_ID = "m2:1";
 
-    /** No mutation can outbid it, which would make the server ignore all later inputs. */
+    /** The maximum term. A mutation to a higher one would make the server ignore all later inputs. */
     private static final long TERM = Long.MAX_VALUE;
 
-    /** The port accepts far more; this is enough to show the cost of a byte. */
+    /** Far below the limit of the peer port, but enough to expose the per-byte cost. */
     private static final int MAX_MESSAGE_BYTES = 4 << 20;
 
-    /** The member that admits a transaction limits its size, by its own settings; the leader relies on that. */
+    /**
+     * The leader does not limit the size of a forwarded transaction; the member that received it from the client does.
+     */
     private static final int MAX_COMMAND_BYTES = 32 << 10;
 
     private static final int APPEND_ENTRIES = 1;
@@ -81,17 +83,20 @@ final class PeerTarget implements FuzzTarget {
         COMMAND,
         /** The payload is a forwarded log entry. */
         ENTRY,
-        /** The payload is the content of a call's DATA frames; the selector is the lane. */
+        /** The payload is the content of a call's DATA frames; the selector is the peer channel. */
         STREAM,
-        /** The payload is the sender's URLs, which it puts in a header. */
+        /** The payload is the value of the header that carries the sender's peer URLs. */
         URLS,
-        /** The payload is all that the connection carries. */
+        /** The payload is sent on the connection as is. */
         CONNECTION
     }
 
     private final FuzzedServer leader = new FuzzedServer();
 
-    /** Gets the Raft messages, which depose it. It may stop: a member trusts the entries that its leader commits. */
+    /**
+     * Receives the Raft messages, which make it step down. It is allowed to stop, because a follower trusts committed
+     * entries.
+     */
     private final FuzzedServer follower = new FuzzedServer();
 
     @Override
@@ -108,14 +113,14 @@ final class PeerTarget implements FuzzTarget {
         seeds.add(Input.of(Mode.ENTRY, 0, Arrays.copyOf(withCaller.array(), withCaller.position())));
         for (byte topic = 1; topic <= 5; topic++) {
             byte[] query = ByteBuffer.allocate(25).put(topic).array();
-            seeds.add(Input.of(Mode.STREAM, LANES.indexOf(PeerLane.QUERIES), message(query)));
+            seeds.add(Input.of(Mode.STREAM, CHANNELS.indexOf(PeerLane.QUERIES), message(query)));
         }
-        seeds.add(Input.of(Mode.STREAM, LANES.indexOf(PeerLane.LOG), Http2Frames.grpcPrefix(false, 150 << 20)));
+        seeds.add(Input.of(Mode.STREAM, CHANNELS.indexOf(PeerLane.LOG), Http2Frames.grpcPrefix(false, 150 << 20)));
         seeds.add(Input.of(Mode.URLS, 0, Template.text("http://127.0.0.1:1,https://[::1]:2,unix://a:3")));
         String host = " HTTP/1.1\r\nHost: localhost\r\n";
-        String pages = "GET /members" + host + "\r\nGET /version" + host + "\r\nGET /members/hashkv" + host
+        String httpRequests = "GET /members" + host + "\r\nGET /version" + host + "\r\nGET /members/hashkv" + host
                 + "Content-Length: 14\r\n\r\n{\"revision\":1}";
-        seeds.add(Input.of(Mode.CONNECTION, 0, Template.text(pages)));
+        seeds.add(Input.of(Mode.CONNECTION, 0, Template.text(httpRequests)));
         return seeds;
     }
 
@@ -129,7 +134,7 @@ final class PeerTarget implements FuzzTarget {
         EntryMeta members = EntryMeta.newBuilder()
                 .setTerm(TERM)
                 .setType(EntryType.ENTRY_TYPE_CONFIGURATION)
-                .addPeers(SENDER_IN_RAFT)
+                .addPeers(SENDER_PEER_ID)
                 .addLearners("m3:1")
                 .build();
         byte[] heartbeat = raft(AppendEntriesRequest.newBuilder());
@@ -163,20 +168,20 @@ final class PeerTarget implements FuzzTarget {
                         Map.entry(
                                 INSTALL_SNAPSHOT,
                                 raft(InstallSnapshotRequest.newBuilder()
-                                        .setMeta(snapshot.addPeers(SENDER_IN_RAFT))
-                                        .setUri("remote://" + SENDER_IN_RAFT + "/1"))),
+                                        .setMeta(snapshot.addPeers(SENDER_PEER_ID))
+                                        .setUri("remote://" + SENDER_PEER_ID + "/1"))),
                         Map.entry(GET_FILE, raft(GetFileRequest.newBuilder().setCount(Integer.MAX_VALUE))))
                 .forEach(seed -> seeds.add(Input.of(Mode.RAFT, seed.getKey(), seed.getValue())));
     }
 
-    /** Completes a Raft message: the sender, the term, and defaults for its other required fields. */
+    /** Builds a Raft message, filling in the sender, the term, and defaults for the other required fields. */
     private static byte[] raft(Message.Builder message) {
         for (FieldDescriptor field : message.getDescriptorForType().getFields()) {
             if (field.isRequired() && !message.hasField(field)) {
                 message.setField(
                         field,
                         switch (field.getName()) {
-                            case "server_id" -> SENDER_IN_RAFT;
+                            case "server_id" -> SENDER_PEER_ID;
                             case "term" -> TERM;
                             default -> field.getDefaultValue();
                         });
@@ -222,13 +227,14 @@ final class PeerTarget implements FuzzTarget {
     @Override
     public void checkValidRequest() throws IOException {
         propose(entry(CommandType.PUT.number(), valid(PutRequest.getDescriptor())));
-        // The response says only that an entry is committed. That to a later one shows that it is applied.
+        // A response implies only that the entry is committed. The response to a second entry implies that the first is
+        // applied.
         propose(entry(CommandType.ALARM.number(), new byte[0]));
         byte[] hash = Template.text("GET /members/hashkv HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}");
-        leader.sendAsPeer(hash).require("\"revision\":2");
+        leader.sendAsPeer(hash).assertContains("\"revision\":2");
         sendRaft(APPEND_ENTRIES, raft(AppendEntriesRequest.newBuilder()));
         if (follower.leadingTerm() != 0) {
-            throw new AssertionError("a heartbeat of a later term was ignored");
+            throw new AssertionError("a heartbeat with a higher term was ignored");
         }
     }
 
@@ -251,7 +257,7 @@ final class PeerTarget implements FuzzTarget {
             case RAFT -> sendRaft(input.selector(), payload);
             case COMMAND -> propose(entry(input.selector(), payload));
             case ENTRY -> propose(payload);
-            case STREAM -> call(leader, input.select(LANES), "", payload);
+            case STREAM -> call(leader, input.select(CHANNELS), "", payload);
             case URLS -> call(leader, PeerLane.CONTROL, new String(payload, ISO_8859_1), new byte[0]);
             case CONNECTION -> leader.sendAsPeer(payload);
         };
@@ -260,15 +266,15 @@ final class PeerTarget implements FuzzTarget {
     }
 
     private FuzzedServer.Response sendRaft(int type, byte[] protobuf) throws IOException {
-        byte[] checked = Bytes.concat(new byte[] {(byte) type}, protobuf);
+        byte[] body = Bytes.concat(new byte[] {(byte) type}, protobuf);
         var checksum = new CRC32C();
-        checksum.update(checked);
+        checksum.update(body);
         byte[] head = ByteBuffer.allocate(Integer.BYTES)
                 .putInt((int) checksum.getValue())
                 .array();
-        PeerLane lane =
+        PeerLane channel =
                 type == APPEND_ENTRIES ? PeerLane.LOG : type < INSTALL_SNAPSHOT ? PeerLane.CONTROL : PeerLane.FILES;
-        return call(follower, lane, "", message(Bytes.concat(head, checked)));
+        return call(follower, channel, "", message(Bytes.concat(head, body)));
     }
 
     private FuzzedServer.Response propose(byte[] entry) throws IOException {
@@ -277,7 +283,7 @@ final class PeerTarget implements FuzzTarget {
         return call(leader, PeerLane.WRITES, "", message(Bytes.concat(term, entry)));
     }
 
-    /** A log entry with one command. */
+    /** Encodes a log entry with one command. */
     private static byte[] entry(int type, byte[] body) {
         var entry =
                 ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.COMMAND_HEADER_BYTES + body.length);
@@ -285,14 +291,14 @@ final class PeerTarget implements FuzzTarget {
         return entry.put((byte) type).putInt(body.length).put(body).array();
     }
 
-    /** A request behind gRPC's prefix and its number. */
+    /** Frames a peer request with the gRPC length prefix and a request ID. */
     private static byte[] message(byte[] request) {
         return Http2Frames.grpcMessage(false, Bytes.concat(new byte[] {0, 0, 0, 0, 0, 0, 0, 1}, request));
     }
 
-    private static FuzzedServer.Response call(FuzzedServer server, PeerLane lane, String urls, byte[] messages)
+    private static FuzzedServer.Response call(FuzzedServer server, PeerLane channel, String urls, byte[] messages)
             throws IOException {
-        String method = lane.name().charAt(0) + lane.name().substring(1).toLowerCase(Locale.ROOT);
+        String method = channel.name().charAt(0) + channel.name().substring(1).toLowerCase(Locale.ROOT);
         byte[] headers = Http2Frames.headers(
                 1,
                 "/nightjar.Peer/" + method,

@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The fuzzer, as {@link DecoderFuzzTest} runs it, finds faults that are known to be there. */
+/** Verifies that the fuzzer, configured as in {@link DecoderFuzzTest}, finds deliberately planted faults. */
 @EnabledOnOs(OS.LINUX)
 class PlantedFaultTest {
     private static final Logger LOG = LoggerFactory.getLogger(PlantedFaultTest.class);
@@ -31,12 +31,12 @@ class PlantedFaultTest {
         "CPU, used \\d+ ms of CPU time",
         "EXCEPTION, logged: connection broke"
     })
-    void a_planted_fault_is_found(PlantedTarget.Fault fault, String report) {
+    void planted_fault_is_found(PlantedTarget.Fault fault, String report) {
         assertThat(find(fault)).containsPattern(report);
     }
 
     @Test
-    void a_planted_heap_allocation_is_found_and_can_be_replayed() {
+    void planted_heap_allocation_is_found_and_can_be_replayed() {
         Matcher file =
                 Pattern.compile(DecoderFuzzTest.REPLAY_PROPERTY + "=(\\S+)").matcher(find(PlantedTarget.Fault.HEAP));
         assertThat(file.find()).isTrue();

@@ -14,7 +14,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.LoggerFactory;
 
-/** A decoder with a known fault, which runs on another thread as the real ones do. Its seed does not trigger it. */
+/** A decoder with a planted fault that its seed does not trigger. Like the real decoders, it runs on another thread. */
 final class PlantedTarget implements FuzzTarget {
     private static final int LARGE_BYTES = 16 << 20;
     private static final long SLOW_NANOS = TimeUnit.MILLISECONDS.toNanos(600);

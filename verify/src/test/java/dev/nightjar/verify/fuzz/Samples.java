@@ -35,7 +35,10 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** The API's methods, and requests for them: valid ones, and {@link Template}s of shapes that are costly to parse. */
+/**
+ * The methods of the API and sample requests for them: valid messages, and {@link Template}s of messages that are
+ * expensive to parse.
+ */
 final class Samples {
     static final List<MethodDescriptor> METHODS = Stream.of(
                     KvProto.getDescriptor(),
@@ -57,7 +60,7 @@ final class Samples {
 
     private static final int MAX_DEPTH = 3;
 
-    /** These would make a request fail validation. */
+    /** Setting these fields would make a request fail validation. */
     private static final Set<String> UNSET_FIELDS = Set.of("ignore_value", "ignore_lease", "lease", "failure");
 
     private Samples() {}
@@ -73,7 +76,7 @@ final class Samples {
                 .orElseThrow();
     }
 
-    /** A message with its fields set; a repeated field has one element for each alternative of its type. */
+    /** Returns a populated message. A repeated field has one element for each oneof alternative of its type. */
     static Message valid(Descriptor type) {
         return valid(type, 0, 0);
     }
@@ -119,17 +122,17 @@ final class Samples {
         };
     }
 
-    /** Unknown groups, nested 50 deep, 2^exponent times. */
+    /** Returns a template of 2^exponent unknown groups, each nested 50 deep. */
     static byte[] unknownGroups(int exponent) {
         return Template.repeat(exponent, Template.text("\u00a3\u0006".repeat(50) + "\u00a4\u0006".repeat(50)));
     }
 
-    /** Costly shapes by the name of the method that they are for. */
+    /** Returns templates that are expensive to parse, each paired with its method name. */
     static List<Map.Entry<String, byte[]>> costlyMessages() {
         byte[] key = Template.field(1, Template.text("key"));
-        byte[] none = new byte[0];
-        byte[] emptyOps = Template.repeat(19, Template.field(2, none));
-        byte[] deepTxn = none;
+        byte[] empty = new byte[0];
+        byte[] emptyOps = Template.repeat(19, Template.field(2, empty));
+        byte[] deepTxn = empty;
         for (int i = 0; i < 200; i++) {
             deepTxn = Template.field(2, Template.field(4, deepTxn));
         }
@@ -144,11 +147,11 @@ final class Samples {
                 Map.entry("Txn", deepTxn),
                 Map.entry("Txn", Template.repeat(7, Template.field(2, Template.field(4, compares)))),
                 Map.entry("Watch", Template.field(1, Template.field(5, Template.repeat(20, new byte[1])))),
-                Map.entry("MemberAdd", Template.repeat(19, Template.field(1, none))),
+                Map.entry("MemberAdd", Template.repeat(19, Template.field(1, empty))),
                 Map.entry("RoleAdd", Template.field(1, Template.repeat(16, Template.text("r")))));
     }
 
-    /** The methods of the JSON gateway by path, as its documentation lists them. */
+    /** Returns the methods of the JSON gateway by path, read from its OpenAPI document. */
     static Map<String, MethodDescriptor> gatewayPaths() {
         Map<String, MethodDescriptor> byName = METHODS.stream().collect(Collectors.toMap(Samples::path, m -> m));
         Map<String, MethodDescriptor> byPath = new LinkedHashMap<>();

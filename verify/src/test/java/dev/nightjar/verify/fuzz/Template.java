@@ -18,20 +18,20 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 
 /**
- * A notation that lets a short input stand for megabytes of repeated or nested structure. Random mutations do not
- * produce those, and they break the length prefixes of nested messages. Any bytes are a valid template.
+ * A notation that expands a short input into megabytes of repeated or nested structure. Random mutations do not produce
+ * such structure, and they break the length prefixes of nested messages. Any byte sequence is a valid template.
  *
  * <pre>
  * F5 '('      starts a section
- * F5 '*' n    ends it, and repeats it 2^n times, as far as the size limit allows
- * F5 '#'      ends it, and puts its length in front as a varint
+ * F5 '*' n    ends the section and repeats it 2^n times, up to the size limit
+ * F5 '#'      ends the section and prefixes it with its length as a varint
  * </pre>
  */
 final class Template {
     private static final byte ESCAPE = (byte) 0xf5;
     private static final int MAX_EXPONENT = 22;
 
-    /** Left free by a repetition, for the tags, lengths and brackets around it. */
+    /** Capacity that a repetition leaves for the enclosing tags, lengths and brackets. */
     private static final int RESERVED_BYTES = 4096;
 
     private Template() {}
@@ -44,7 +44,7 @@ final class Template {
         return Bytes.concat(new byte[] {ESCAPE, '('}, section, new byte[] {ESCAPE, '*', (byte) exponent});
     }
 
-    /** A length-delimited protobuf field. */
+    /** Returns the template of a length-delimited protobuf field. */
     static byte[] field(int number, byte[] content) {
         byte[] tag = varint(number << 3 | WireFormat.WIRETYPE_LENGTH_DELIMITED);
         return Bytes.concat(tag, new byte[] {ESCAPE, '('}, content, new byte[] {ESCAPE, '#'});
@@ -53,32 +53,32 @@ final class Template {
     static byte[] expand(byte[] template, int maxBytes) {
         ByteBuf out = Unpooled.buffer(template.length);
         Deque<Integer> sections = new ArrayDeque<>();
-        int at = 0;
-        while (at < template.length) {
-            int operator = template[at] == ESCAPE && at + 1 < template.length ? template[at + 1] : 0;
+        int offset = 0;
+        while (offset < template.length) {
+            int operator = template[offset] == ESCAPE && offset + 1 < template.length ? template[offset + 1] : 0;
             if (operator == '(') {
                 sections.push(out.writerIndex());
-                at += 2;
+                offset += 2;
             } else if (operator == '#' && !sections.isEmpty()) {
-                byte[] section = cut(out, sections.pop());
+                byte[] section = removeTail(out, sections.pop());
                 out.writeBytes(varint(section.length)).writeBytes(section);
-                at += 2;
-            } else if (operator == '*' && !sections.isEmpty() && at + 2 < template.length) {
-                byte[] section = cut(out, sections.pop());
-                int wanted = 1 << (template[at + 2] & 0xff) % (MAX_EXPONENT + 1);
-                int fitting = (maxBytes - RESERVED_BYTES - out.writerIndex()) / Math.max(1, section.length);
-                for (int i = Math.max(1, Math.min(wanted, fitting)); i > 0; i--) {
+                offset += 2;
+            } else if (operator == '*' && !sections.isEmpty() && offset + 2 < template.length) {
+                byte[] section = removeTail(out, sections.pop());
+                int requestedCount = 1 << (template[offset + 2] & 0xff) % (MAX_EXPONENT + 1);
+                int maxCount = (maxBytes - RESERVED_BYTES - out.writerIndex()) / Math.max(1, section.length);
+                for (int i = Math.max(1, Math.min(requestedCount, maxCount)); i > 0; i--) {
                     out.writeBytes(section);
                 }
-                at += 3;
+                offset += 3;
             } else {
-                out.writeByte(template[at++]);
+                out.writeByte(template[offset++]);
             }
         }
         return ByteBufUtil.getBytes(out);
     }
 
-    private static byte[] cut(ByteBuf out, int start) {
+    private static byte[] removeTail(ByteBuf out, int start) {
         byte[] section = ByteBufUtil.getBytes(out, start, out.writerIndex() - start);
         out.writerIndex(start);
         return section;

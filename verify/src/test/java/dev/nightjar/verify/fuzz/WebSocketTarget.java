@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** The WebSocket handshake, frames, and the JSON messages in them. */
+/** Fuzzes the WebSocket handshake, frames, and the JSON messages in them. */
 final class WebSocketTarget implements FuzzTarget {
     private static final int FIN = 0x80;
     private static final int CONTINUATION = 0;
@@ -29,7 +29,7 @@ final class WebSocketTarget implements FuzzTarget {
         MESSAGE,
         /** The payload follows the handshake. */
         FRAMES,
-        /** The payload is the handshake, which a valid message follows. */
+        /** The payload is the handshake. A valid message is sent after it. */
         HANDSHAKE
     }
 
@@ -58,7 +58,7 @@ final class WebSocketTarget implements FuzzTarget {
     @Override
     public void checkValidRequest() throws IOException {
         byte[] create = frame(FIN | TEXT, JsonSamples.valid(WATCH));
-        server.sendAsClient(handshake(WATCH, ""), create).require("\"created\":true");
+        server.sendAsClient(handshake(WATCH, ""), create).assertContains("\"created\":true");
     }
 
     @Override
@@ -92,7 +92,7 @@ final class WebSocketTarget implements FuzzTarget {
         return Bytes.concat(header(firstByte, payload.length), payload);
     }
 
-    /** The masking key is zero, which leaves the payload as it is. */
+    /** Encodes a frame header. The masking key is zero, so the payload needs no masking. */
     private static byte[] header(int firstByte, long length) {
         int masked = 0x80;
         ByteBuf header = Unpooled.buffer().writeByte(firstByte);

@@ -10,21 +10,21 @@ import com.google.gson.JsonParser;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import java.util.List;
 
-/** Lines of a log as JSON. Stateless. */
+/** Parses the server's JSON log lines. */
 final class LogLine {
     private LogLine() {}
 
-    /** Fails if the line is none. */
+    /** Parses a line, and fails the test if it is not a JSON object. */
     static JsonObject parse(String line) {
         try {
             return JsonParser.parseString(line).getAsJsonObject();
         } catch (JsonParseException | IllegalStateException e) {
-            throw new AssertionError("no line of a log: " + line, e);
+            throw new AssertionError("not a JSON log line: " + line, e);
         }
     }
 
-    /** All lines so far with this message. */
-    static List<JsonObject> with(ServerUnderTest server, String message) {
+    /** Returns the lines logged so far with this message. */
+    static List<JsonObject> withMessage(ServerUnderTest server, String message) {
         return server.output().lines().stream()
                 .map(LogLine::parse)
                 .filter(line -> text(line, "msg").equals(message))

@@ -23,7 +23,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** What the log tells of requests that are slow, which here all are. */
+/** Tests the logging of slow requests. The thresholds are 1 ns, so every request is slow. */
 @OnEveryServer(Members.ONE)
 class RequestLogTest {
     private static final String SECRET = "the-value";
@@ -47,7 +47,7 @@ class RequestLogTest {
         return RangeRequest.newBuilder().setKey(KEY).build();
     }
 
-    private void doSomething() {
+    private void sendRequests() {
         TxnRequest txn = TxnRequest.newBuilder()
                 .addCompare(Compare.newBuilder()
                         .setKey(KEY)
@@ -72,7 +72,7 @@ class RequestLogTest {
         assertThatThrownBy(() -> fresh.api().kv().range(future)).hasMessageContaining("future revision");
     }
 
-    private static String figures(JsonObject line) {
+    private static String stats(JsonObject line) {
         return String.join(
                 " ",
                 LogLine.text(line, "response type"),
@@ -82,10 +82,10 @@ class RequestLogTest {
     }
 
     @Test
-    void a_slow_call_is_told_with_its_keys_and_sizes() {
-        doSomething();
-        List<JsonObject> lines = LogLine.with(fresh.server(), "request stats");
-        assertThat(lines.stream().map(RequestLogTest::figures))
+    void slow_request_is_logged_with_keys_and_sizes() {
+        sendRequests();
+        List<JsonObject> lines = LogLine.withMessage(fresh.server(), "request stats");
+        assertThat(lines.stream().map(RequestLogTest::stats))
                 .containsExactly(
                         "/etcdserverpb.KV/Put 1 20 0",
                         "/etcdserverpb.KV/Range 0 9 1",
@@ -120,10 +120,10 @@ class RequestLogTest {
     }
 
     @Test
-    void what_took_long_to_carry_out_is_told_and_counted() {
+    void slow_apply_is_logged_and_counted() {
         double before = ServerHttp.metric(fresh.server(), "etcd_server_slow_apply_total");
-        doSomething();
-        List<JsonObject> lines = LogLine.with(fresh.server(), "apply request took too long");
+        sendRequests();
+        List<JsonObject> lines = LogLine.withMessage(fresh.server(), "apply request took too long");
         assertThat(lines.stream().map(line -> LogLine.text(line, "request")))
                 .anyMatch(request -> request.contains("put:") && request.contains("value_size:9"))
                 .anyMatch(request -> request.contains("txn:"))
@@ -140,8 +140,8 @@ class RequestLogTest {
     }
 
     @Test
-    void no_value_is_told() {
-        doSomething();
+    void values_are_never_logged() {
+        sendRequests();
         fresh.server().terminate();
         assertThat(fresh.server().output().lines())
                 .anyMatch(line -> line.contains("the-key"))

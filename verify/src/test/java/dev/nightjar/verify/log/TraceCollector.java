@@ -23,16 +23,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** Takes traces as OTLP has them, over gRPC, and keeps their spans. Any thread. */
+/** An OTLP/gRPC collector that keeps the received spans in memory. Thread-safe. */
 public final class TraceCollector implements AutoCloseable {
     private static final String SERVICE = "opentelemetry.proto.collector.trace.v1.TraceService";
 
-    /** A span; ids in hexadecimal, {@code parent} empty for none, {@code kind} 2 for a server's. */
+    /**
+     * A received span. IDs are hexadecimal, {@code parent} is empty for a root span, and {@code kind} is 2 for a server
+     * span.
+     */
     public record Span(
-            String name, String trace, String id, String parent, long kind, Map<String, String> attributes) {}
+            String name, String traceId, String id, String parent, long kind, Map<String, String> attributes) {}
 
     private final List<Span> spans = new CopyOnWriteArrayList<>();
-    private final List<Map<String, String>> senders = new CopyOnWriteArrayList<>();
+    private final List<Map<String, String>> resources = new CopyOnWriteArrayList<>();
     private final Server server;
 
     public TraceCollector() throws IOException {
@@ -44,10 +47,10 @@ public final class TraceCollector implements AutoCloseable {
                 .build();
         server = NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
                 .addService(ServerServiceDefinition.builder(SERVICE)
-                        .addMethod(export, ServerCalls.asyncUnaryCall((request, answer) -> {
-                            take(request);
-                            answer.onNext(new byte[0]);
-                            answer.onCompleted();
+                        .addMethod(export, ServerCalls.asyncUnaryCall((request, responseObserver) -> {
+                            onExport(request);
+                            responseObserver.onNext(new byte[0]);
+                            responseObserver.onCompleted();
                         }))
                         .build())
                 .build()
@@ -62,14 +65,14 @@ public final class TraceCollector implements AutoCloseable {
         return List.copyOf(spans);
     }
 
-    /** What those say of themselves who sent spans. */
-    List<Map<String, String>> senders() {
-        return List.copyOf(senders);
+    /** Returns the resource attributes of the received exports. */
+    List<Map<String, String>> resources() {
+        return List.copyOf(resources);
     }
 
-    private void take(byte[] request) {
+    private void onExport(byte[] request) {
         for (UnknownFieldSet resource : messages(parse(ByteString.copyFrom(request)), 1)) {
-            senders.add(attributes(messages(resource, 1).getFirst(), 1));
+            resources.add(attributes(messages(resource, 1).getFirst(), 1));
             for (UnknownFieldSet scope : messages(resource, 2)) {
                 messages(scope, 2).forEach(span -> spans.add(span(span)));
             }
@@ -86,20 +89,20 @@ public final class TraceCollector implements AutoCloseable {
                 attributes(span, 9));
     }
 
-    private static Map<String, String> attributes(UnknownFieldSet owner, int field) {
-        Map<String, String> all = new HashMap<>();
-        for (UnknownFieldSet attribute : messages(owner, field)) {
+    private static Map<String, String> attributes(UnknownFieldSet message, int field) {
+        Map<String, String> attributes = new HashMap<>();
+        for (UnknownFieldSet attribute : messages(message, field)) {
             UnknownFieldSet value = messages(attribute, 2).getFirst();
             List<Long> number = value.getField(3).getVarintList();
-            all.put(
+            attributes.put(
                     text(attribute, 1),
                     number.isEmpty() ? text(value, 1) : number.getFirst().toString());
         }
-        return all;
+        return attributes;
     }
 
-    private static List<UnknownFieldSet> messages(UnknownFieldSet owner, int field) {
-        return owner.getField(field).getLengthDelimitedList().stream()
+    private static List<UnknownFieldSet> messages(UnknownFieldSet message, int field) {
+        return message.getField(field).getLengthDelimitedList().stream()
                 .map(TraceCollector::parse)
                 .toList();
     }
@@ -112,17 +115,17 @@ public final class TraceCollector implements AutoCloseable {
         }
     }
 
-    private static ByteString bytes(UnknownFieldSet owner, int field) {
-        List<ByteString> found = owner.getField(field).getLengthDelimitedList();
-        return found.isEmpty() ? ByteString.EMPTY : found.getFirst();
+    private static ByteString bytes(UnknownFieldSet message, int field) {
+        List<ByteString> values = message.getField(field).getLengthDelimitedList();
+        return values.isEmpty() ? ByteString.EMPTY : values.getFirst();
     }
 
-    private static String text(UnknownFieldSet owner, int field) {
-        return bytes(owner, field).toStringUtf8();
+    private static String text(UnknownFieldSet message, int field) {
+        return bytes(message, field).toStringUtf8();
     }
 
-    private static String hex(UnknownFieldSet owner, int field) {
-        return HexFormat.of().formatHex(bytes(owner, field).toByteArray());
+    private static String hex(UnknownFieldSet message, int field) {
+        return HexFormat.of().formatHex(bytes(message, field).toByteArray());
     }
 
     @Override

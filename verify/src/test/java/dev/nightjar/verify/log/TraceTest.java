@@ -27,11 +27,11 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** What a server tells a collector of traces. */
+/** Tests the spans that a server exports to an OTLP collector. */
 @OnEveryServer(Members.ONE)
 class TraceTest {
-    private static final String TRACE = "0af7651916cd43dd8448eb211c80319c";
-    private static final String CALLER = "b7ad6b7169203331";
+    private static final String TRACE_ID = "0af7651916cd43dd8448eb211c80319c";
+    private static final String CALLER_SPAN_ID = "b7ad6b7169203331";
     private static final ByteString KEY = ByteString.copyFromUtf8("a");
 
     private final ServerKind kind;
@@ -43,80 +43,84 @@ class TraceTest {
     }
 
     @BeforeEach
-    void listen() throws IOException {
+    void startCollector() throws IOException {
         directory = FreshServer.newDirectory();
         collector = new TraceCollector();
     }
 
     @AfterEach
-    void stop() {
+    void tearDown() {
         collector.close();
         FreshServer.deleteTree(directory);
     }
 
-    /** One put and one range that the caller traces, and some of each that nobody does. */
+    /** Runs a server and sends it one put and one range with a trace context, and two puts without. */
     private void call(String... flags) {
-        List<String> tracing = List.of(
+        List<String> tracingFlags = List.of(
                 "--enable-distributed-tracing",
                 "--distributed-tracing-address=" + collector.address(),
                 "--distributed-tracing-service-name=store",
                 "--distributed-tracing-instance-id=one");
-        Metadata traced = new Metadata();
-        traced.put(
-                Metadata.Key.of("traceparent", Metadata.ASCII_STRING_MARSHALLER), "00-" + TRACE + "-" + CALLER + "-01");
+        Metadata traceContext = new Metadata();
+        traceContext.put(
+                Metadata.Key.of("traceparent", Metadata.ASCII_STRING_MARSHALLER),
+                "00-" + TRACE_ID + "-" + CALLER_SPAN_ID + "-01");
         try (ServerUnderTest server = kind.on(
                         directory,
-                        Stream.concat(tracing.stream(), List.of(flags).stream()).toList());
+                        Stream.concat(tracingFlags.stream(), List.of(flags).stream())
+                                .toList());
                 ApiClient api = new ApiClient(server.endpoint())) {
             server.start();
             var _ = api.put("a", "1");
             var _ = api.kv()
-                    .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(traced))
+                    .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(traceContext))
                     .put(PutRequest.newBuilder().setKey(KEY).build());
             var _ = api.kv()
-                    .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(traced))
+                    .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(traceContext))
                     .range(RangeRequest.newBuilder().setKey(KEY).build());
             var _ = api.put("a", "2");
-            var _ = server.terminate(); // which sends what is left
+            var _ = server.terminate(); // flushes the pending spans
         }
     }
 
-    private List<Span> calls() {
+    private List<Span> serverSpans() {
         return collector.spans().stream().filter(span -> span.kind() == 2).toList();
     }
 
     @Test
-    void a_call_that_is_traced_by_the_caller_is_a_part_of_its_trace() {
+    void call_with_a_trace_context_joins_the_callers_trace() {
         call();
-        assertThat(calls()).extracting(Span::name).containsExactly("etcdserverpb.KV/Put", "etcdserverpb.KV/Range");
-        assertThat(calls()).allSatisfy(span -> {
-            assertThat(span.trace()).isEqualTo(TRACE);
-            assertThat(span.parent()).isEqualTo(CALLER);
+        assertThat(serverSpans())
+                .extracting(Span::name)
+                .containsExactly("etcdserverpb.KV/Put", "etcdserverpb.KV/Range");
+        assertThat(serverSpans()).allSatisfy(span -> {
+            assertThat(span.traceId()).isEqualTo(TRACE_ID);
+            assertThat(span.parent()).isEqualTo(CALLER_SPAN_ID);
             assertThat(span.attributes())
                     .containsAllEntriesOf(Map.of(
                             "rpc.system.name", "grpc",
                             "rpc.method", span.name(),
                             "rpc.response.status_code", "OK"));
         });
-        assertThat(collector.senders().getFirst())
+        assertThat(collector.resources().getFirst())
                 .containsAllEntriesOf(Map.of("service.name", "store", "service.instance.id", "one"));
         if (kind.isNightjar()) {
-            assertSteps(calls().getFirst(), "commit", "apply");
-            assertSteps(calls().getLast(), "read barrier", "read");
+            assertChildSpans(serverSpans().getFirst(), "commit", "apply");
+            assertChildSpans(serverSpans().getLast(), "read barrier", "read");
         }
     }
 
-    private void assertSteps(Span call, String... steps) {
+    private void assertChildSpans(Span call, String... names) {
         assertThat(collector.spans())
                 .filteredOn(span -> span.parent().equals(call.id()))
                 .extracting(Span::name)
-                .containsExactly(steps);
+                .containsExactly(names);
     }
 
     @Test
-    void of_calls_that_nobody_traces_the_server_traces_as_many_as_it_is_told() {
+    void sampling_rate_applies_to_calls_without_a_trace_context() {
         call("--distributed-tracing-sampling-rate=1000000");
-        assertThat(calls())
+        assertThat(serverSpans())
                 .extracting(Span::name)
                 .filteredOn(name -> name.equals("etcdserverpb.KV/Put"))
                 .hasSize(3);

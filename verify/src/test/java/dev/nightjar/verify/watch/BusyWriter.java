@@ -12,14 +12,18 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** Writes without pause from threads of its own until it is stopped. */
+/** Writes continuously on background threads until it is stopped. */
 final class BusyWriter implements AutoCloseable {
     private final AtomicBoolean stopped = new AtomicBoolean();
     private final AtomicInteger writes = new AtomicInteger();
     private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
     private final List<Thread> threads = new ArrayList<>();
 
-    /** @param write makes one write; is given its number, from 1 on */
+    /**
+     * Starts the writer threads.
+     *
+     * @param write performs one write, given its 1-based sequence number
+     */
     BusyWriter(int writers, IntConsumer write) {
         for (int i = 0; i < writers; i++) {
             threads.add(Thread.ofPlatform().name("busy writer").start(() -> run(write)));
@@ -36,7 +40,7 @@ final class BusyWriter implements AutoCloseable {
         }
     }
 
-    /** Stops writing; returns the number of writes, or fails with what made a writer fail. */
+    /** Stops the writers and returns the number of writes. Fails if any writer has failed. */
     int stop() throws InterruptedException {
         stopped.set(true);
         for (Thread thread : threads) {

@@ -39,7 +39,7 @@ import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
-/** The in-process API against the rules that network watches are checked with. */
+/** Checks in-process watches against the same rules as network watches. */
 class InProcessWatchTest {
     private static final int WRITERS = 4;
     private static final int WRITES = 600;
@@ -53,7 +53,7 @@ class InProcessWatchTest {
     private final History history = new History();
 
     @Test
-    void random_watches_keep_every_guarantee_under_writes_backpressure_and_compaction() throws Exception {
+    void random_watches_satisfy_all_guarantees_under_writes_backpressure_and_compaction() throws Exception {
         LoggerFactory.getLogger(getClass()).info(Seeds.replay(getClass(), seed));
         try (Nightjar server = Nightjar.builder()
                         .withoutClientPort()
@@ -68,11 +68,11 @@ class InProcessWatchTest {
             }
             List<Future<?>> writers = new ArrayList<>();
             for (int i = 1; i <= WRITERS; i++) {
-                RandomGenerator own = Seeds.generator(seed, i);
-                writers.add(threads.submit(() -> write(store, own)));
+                RandomGenerator writerRandom = Seeds.generator(seed, i);
+                writers.add(threads.submit(() -> write(store, writerRandom)));
             }
             for (int i = 0; i < STEPS; i++) {
-                disturb(store, random);
+                randomStep(store, random);
             }
             for (Future<?> writer : writers) {
                 writer.get();
@@ -92,7 +92,10 @@ class InProcessWatchTest {
         assertThat(logs).anyMatch(WatchLog::isCanceled);
     }
 
-    /** Each transaction has a put, so each makes a revision. Together they exceed the cache of recent events. */
+    /**
+     * Writes random transactions that together overflow the event cache. Each includes a put, so each creates a
+     * revision.
+     */
     private void write(Store store, RandomGenerator random) {
         for (int i = 0; i < WRITES; i++) {
             List<Op> ops = new ArrayList<>();
@@ -113,8 +116,11 @@ class InProcessWatchTest {
         return number / KEYS + "/" + number % KEYS;
     }
 
-    /** Starts with a write of its own, which keeps these steps spread over the writers' run. */
-    private void disturb(Store store, RandomGenerator random) {
+    /**
+     * Subscribes, compacts or requests batches at random. The initial write spreads the steps over the duration of the
+     * writers' run.
+     */
+    private void randomStep(Store store, RandomGenerator random) {
         long revision = store.put("step", "").revision();
         writes.put(revision, List.of(Operation.put("step", "")));
         int choice = random.nextInt(100);
@@ -149,7 +155,7 @@ class InProcessWatchTest {
         observers.add(observer);
     }
 
-    /** Records a subscription in the terms of the network API. */
+    /** Records a subscription as a {@link WatchLog}, converting its events to protobuf. */
     private static final class Observer implements Flow.Subscriber<WatchBatch> {
         final WatchLog log;
         private final CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
@@ -159,8 +165,8 @@ class InProcessWatchTest {
 
         Observer(Watch watch) {
             WatchCreateRequest.Builder request = WatchCreateRequest.newBuilder()
-                    .setKey(wire(watch.range().key()))
-                    .setRangeEnd(wire(watch.range().end()))
+                    .setKey(toProto(watch.range().key()))
+                    .setRangeEnd(toProto(watch.range().end()))
                     .setStartRevision(watch.startRevision())
                     .setPrevKv(watch.previous());
             if (watch.types().size() == 1) {
@@ -175,7 +181,10 @@ class InProcessWatchTest {
             subscription.join().request(count);
         }
 
-        /** Completes when a batch has reported this revision, or compaction has ended the watch. */
+        /**
+         * Requests all batches. The future completes when {@code revision} is reached or a compaction cancels the
+         * watch.
+         */
         synchronized CompletableFuture<Void> drainTo(long revision) {
             target = revision;
             request(Long.MAX_VALUE);
@@ -183,21 +192,23 @@ class InProcessWatchTest {
         }
 
         @Override
-        public void onSubscribe(Flow.Subscription started) {
-            subscription.complete(started);
+        public void onSubscribe(Flow.Subscription newSubscription) {
+            subscription.complete(newSubscription);
         }
 
         @Override
         public synchronized void onNext(WatchBatch batch) {
             if (--demand < 0) {
-                done.completeExceptionally(new AssertionError("a batch that was not requested"));
+                done.completeExceptionally(new AssertionError("received a batch without demand"));
             }
             log.add(
                     batch.events().isEmpty()
                             ? new Delivery.Progress(batch.revision())
                             : new Delivery.Events(
                                     batch.revision(),
-                                    batch.events().stream().map(Observer::wire).toList()));
+                                    batch.events().stream()
+                                            .map(Observer::toProto)
+                                            .toList()));
             if (batch.revision() >= target) {
                 subscription.join().cancel();
                 done.complete(null);
@@ -216,21 +227,21 @@ class InProcessWatchTest {
 
         @Override
         public void onComplete() {
-            done.completeExceptionally(new AssertionError("a watch completed"));
+            done.completeExceptionally(new AssertionError("the watch completed unexpectedly"));
         }
 
-        private static dev.nightjar.api.mvccpb.Event wire(Event event) {
+        private static dev.nightjar.api.mvccpb.Event toProto(Event event) {
             var message = dev.nightjar.api.mvccpb.Event.newBuilder()
                     .setType(event.type() == Event.Type.PUT ? EventType.PUT : EventType.DELETE)
-                    .setKv(wire(event.entry()));
-            event.previous().ifPresent(previous -> message.setPrevKv(wire(previous)));
+                    .setKv(toProto(event.entry()));
+            event.previous().ifPresent(previous -> message.setPrevKv(toProto(previous)));
             return message.build();
         }
 
-        private static dev.nightjar.api.mvccpb.KeyValue wire(KeyValue entry) {
+        private static dev.nightjar.api.mvccpb.KeyValue toProto(KeyValue entry) {
             return dev.nightjar.api.mvccpb.KeyValue.newBuilder()
-                    .setKey(wire(entry.key()))
-                    .setValue(wire(entry.value()))
+                    .setKey(toProto(entry.key()))
+                    .setValue(toProto(entry.value()))
                     .setCreateRevision(entry.createRevision())
                     .setModRevision(entry.modRevision())
                     .setVersion(entry.version())
@@ -238,7 +249,7 @@ class InProcessWatchTest {
                     .build();
         }
 
-        private static ByteString wire(Bytes bytes) {
+        private static ByteString toProto(Bytes bytes) {
             return ByteString.copyFrom(bytes.asByteBuffer());
         }
     }

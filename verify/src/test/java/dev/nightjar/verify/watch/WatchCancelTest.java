@@ -21,7 +21,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The end of a watch on the client's wish. */
+/** Tests the cancellation of watches by the client. */
 @OnEveryServer(Members.ONE_AND_THREE)
 class WatchCancelTest {
     private static final String WATCHERS = "etcd_debugging_mvcc_watcher_total";
@@ -34,7 +34,7 @@ class WatchCancelTest {
     }
 
     @Test
-    void a_cancelled_watch_says_so_once_and_is_silent_after() {
+    void cancel_is_acknowledged_once_and_stops_events() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("foo"));
             var _ = call.created(WatchCall.key("foo"));
@@ -49,7 +49,7 @@ class WatchCancelTest {
     }
 
     @Test
-    void cancelling_a_watch_that_never_was_is_not_answered() {
+    void cancel_of_an_unknown_watch_gets_no_response() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             call.cancel(12345);
             assertThat(WireText.of(call.created(WatchCall.key("foo")))).isEqualTo("#0 @1 created");
@@ -57,13 +57,13 @@ class WatchCancelTest {
     }
 
     @Test
-    void a_watch_in_mid_history_can_be_cancelled() {
+    void unsynced_watch_can_be_canceled() {
         var _ = fresh.api().hurry(3000, i -> ApiClient.putRequest("foo", ByteString.copyFromUtf8("v" + i)));
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("foo").setStartRevision(1));
             call.cancel(0);
-            List<String> until = WireText.of(call.until(response -> response.getCanceled()));
-            assertThat(until.getLast()).isEqualTo("#0 @3001 canceled");
+            List<String> responses = WireText.of(call.until(response -> response.getCanceled()));
+            assertThat(responses.getLast()).isEqualTo("#0 @3001 canceled");
             var _ = call.created(WatchCall.key("foo"));
             fresh.api().put("foo", "last");
             assertThat(WireText.of(call.next())).isEqualTo("#1 @3002 PUT foo=last c2 m3002 v3001");
@@ -71,7 +71,7 @@ class WatchCancelTest {
     }
 
     @Test
-    void cancelled_watches_are_not_counted_any_more() {
+    void canceled_watches_are_removed_from_the_watcher_gauge() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("foo"));
             for (int i = 1; i <= 1000; i++) {
@@ -87,7 +87,7 @@ class WatchCancelTest {
     }
 
     @Test
-    void the_watches_of_a_closed_stream_are_not_counted_any_more() {
+    void closed_stream_and_its_watches_are_removed_from_the_gauges() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             for (int i = 0; i < 100; i++) {
                 var _ = call.created(WatchCall.key("foo"));
@@ -97,7 +97,7 @@ class WatchCancelTest {
                     .isEqualTo(1);
         }
         Await.until(
-                "watches are gone",
+                "the stream and its watches are removed",
                 Duration.ofSeconds(60),
                 () -> ServerHttp.metric(fresh.server(), WATCHERS) == 0
                         && ServerHttp.metric(fresh.server(), "etcd_debugging_mvcc_watch_stream_total") == 0);

@@ -17,7 +17,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** What a compaction takes from watches, and what it must leave. */
+/** Tests the effect of compaction on watches. */
 @OnEveryServer(Members.ONE_AND_THREE)
 class WatchCompactionTest {
     @RegisterExtension
@@ -28,7 +28,7 @@ class WatchCompactionTest {
     }
 
     @Test
-    void a_start_below_the_compacted_revision_ends_with_it_and_nothing_more() {
+    void watch_starting_below_the_compacted_revision_is_canceled_with_that_revision() {
         for (int i = 0; i < 20; i++) {
             fresh.api().put("x", "v");
         }
@@ -47,9 +47,9 @@ class WatchCompactionTest {
         }
     }
 
-    /** Client libraries cancel such a watch, and wait for the answer. */
+    /** Client libraries cancel a compacted watch and wait for the response. */
     @Test
-    void a_watch_that_has_ended_with_a_compaction_still_answers_to_its_cancel_once() {
+    void cancel_of_a_compacted_watch_is_acknowledged_once() {
         fresh.api().put("x", "a");
         fresh.api().put("x", "b");
         fresh.api().compact(3);
@@ -64,7 +64,7 @@ class WatchCompactionTest {
     }
 
     @Test
-    void a_live_watch_does_not_notice_a_compaction() {
+    void synced_watch_is_unaffected_by_compaction() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("x"));
             fresh.api().put("x", "a");
@@ -79,24 +79,24 @@ class WatchCompactionTest {
     }
 
     @Test
-    void a_deletion_at_the_compacted_revision_is_still_told() {
-        tellOfADeletionAtFive(fresh.api());
+    void delete_at_the_compacted_revision_is_delivered() {
+        writeDeleteAtRevisionFive(fresh.api());
         fresh.api().compact(5);
-        assertDeletionAtFive(fresh.api());
+        assertDeleteAtRevisionFive(fresh.api());
     }
 
     @Test
-    void a_deletion_at_the_compacted_revision_is_still_told_after_a_restart() {
-        tellOfADeletionAtFive(fresh.api());
+    void delete_at_the_compacted_revision_is_delivered_after_a_restart() {
+        writeDeleteAtRevisionFive(fresh.api());
         fresh.api().compact(5);
         fresh.server().kill();
         fresh.server().start();
-        try (ApiClient again = new ApiClient(fresh.server().endpoint())) {
-            assertDeletionAtFive(again);
+        try (ApiClient reconnected = new ApiClient(fresh.server().endpoint())) {
+            assertDeleteAtRevisionFive(reconnected);
         }
     }
 
-    private static void tellOfADeletionAtFive(ApiClient api) {
+    private static void writeDeleteAtRevisionFive(ApiClient api) {
         api.put("k", "2");
         api.put("k", "3");
         api.put("k", "4");
@@ -104,7 +104,7 @@ class WatchCompactionTest {
         api.put("k", "6");
     }
 
-    private static void assertDeletionAtFive(ApiClient api) {
+    private static void assertDeleteAtRevisionFive(ApiClient api) {
         try (WatchCall call = WatchCall.open(api)) {
             var _ = call.created(WatchCall.key("k").setStartRevision(5));
             assertThat(WireText.events(call.events(2))).containsExactly("DELETE k m5", "PUT k=6 c6 m6 v1");
@@ -112,7 +112,7 @@ class WatchCompactionTest {
     }
 
     @Test
-    void a_deletion_that_is_the_last_revision_survives_its_compaction() {
+    void delete_at_the_current_revision_survives_compaction() {
         fresh.api().put("a", "1");
         fresh.api().put("b", "1");
         var _ = fresh.api().delete("a");
@@ -123,9 +123,9 @@ class WatchCompactionTest {
         }
     }
 
-    /** etcd lets a watch that a compaction ended hold up the progress of its whole stream until it is cancelled too. */
+    /** In etcd, a compacted watch blocks progress responses for its entire stream until the client cancels it. */
     @Test
-    void an_ended_watch_does_not_hold_up_progress() {
+    void compacted_watch_does_not_block_stream_progress() {
         fresh.api().put("x", "a");
         fresh.api().put("x", "b");
         fresh.api().compact(3);

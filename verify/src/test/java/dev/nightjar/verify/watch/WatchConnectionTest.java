@@ -22,13 +22,13 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** What becomes of watches whose connection breaks, with a word or without. */
+/** Tests watches whose connection is reset or silently dropped. */
 @OnEveryServer
 class WatchConnectionTest {
     private static final String WATCHERS = "etcd_debugging_mvcc_watcher_total";
 
-    /** Twice the interval and the timeout of the server's pings. */
-    private static final Duration PINGED_TWICE = Duration.ofSeconds(4);
+    /** Twice the sum of the server's keepalive interval and timeout. */
+    private static final Duration TWO_KEEPALIVE_PERIODS = Duration.ofSeconds(4);
 
     @RegisterExtension
     final FreshServer fresh;
@@ -37,12 +37,9 @@ class WatchConnectionTest {
         fresh = new FreshServer(kind, "--grpc-keepalive-interval=1s", "--grpc-keepalive-timeout=1s");
     }
 
-    /**
-     * One of the lost clients has nothing to be told, and of the other the server does not get rid of what it has to
-     * say.
-     */
+    /** One unreachable client has no pending events, and the other has more than the server can flush. */
     @Test
-    void watches_of_clients_that_vanish_without_a_word_end_and_those_of_a_quiet_one_go_on() {
+    void keepalive_removes_watches_of_unreachable_clients_but_not_of_idle_ones() {
         try (Relay relay = new Relay(fresh.server());
                 ApiClient idle = new ApiClient(relay.endpoint());
                 ApiClient busy = new ApiClient(relay.endpoint());
@@ -58,7 +55,7 @@ class WatchConnectionTest {
             ByteString large = ByteString.copyFrom(new byte[100_000]);
             var _ = fresh.api().hurry(200, _ -> ApiClient.putRequest("busy", large));
             Await.until(
-                    "the watches of the lost clients are gone",
+                    "the watches of the unreachable clients are removed",
                     Duration.ofSeconds(60),
                     () -> ServerHttp.metric(fresh.server(), WATCHERS) == 1);
             fresh.api().put("quiet", "a");
@@ -66,16 +63,16 @@ class WatchConnectionTest {
         }
     }
 
-    /** The connection answers pings, whatever becomes of its streams. */
+    /** The connection acknowledges pings even while its streams are blocked by flow control. */
     @Test
-    void a_client_that_reads_nothing_for_longer_than_pings_may_take_stays_and_gets_everything_afterwards() {
+    void client_that_stops_reading_beyond_the_keepalive_timeout_stays_connected_and_gets_all_events() {
         try (ApiClient client = new ApiClient(fresh.server().endpoint());
                 WatchCall call = WatchCall.openUnread(client)) {
             call.read(1);
             var _ = call.created(WatchCall.prefix("k/"));
             ByteString large = ByteString.copyFrom(new byte[100_000]);
             long last = fresh.api().hurry(200, i -> ApiClient.putRequest("k/" + i, large));
-            assertThat(call.nextWithin(PINGED_TWICE)).isEmpty();
+            assertThat(call.nextWithin(TWO_KEEPALIVE_PERIODS)).isEmpty();
             call.read(Integer.MAX_VALUE);
             assertThat(call.events(200).stream().flatMap(response -> response.getEventsList().stream()))
                     .extracting(event -> event.getKv().getModRevision())
@@ -85,25 +82,26 @@ class WatchConnectionTest {
     }
 
     /**
-     * A client goes on from the last revision that it was told. A watch without events would be told none for ten
-     * minutes, so Nightjar says where it is when a compaction comes; etcd does not, and cancels the next watch.
+     * A client resumes from the last revision that it received. An idle watch gets periodic progress only every ten
+     * minutes, so Nightjar also sends a progress notification on compaction. etcd does not, and cancels the resumed
+     * watch.
      */
     @Test
-    void a_quiet_watch_is_taken_up_again_though_all_else_was_compacted_before_its_connection_broke() {
+    void idle_watch_resumes_after_a_compaction_and_a_connection_reset() {
         try (Relay relay = new Relay(fresh.server());
                 ApiClient client = new ApiClient(relay.endpoint());
                 WatchCall broken = WatchCall.open(client);
                 WatchCall next = WatchCall.open(fresh.api())) {
             var quiet = WatchCall.prefix("quiet/").setProgressNotify(true);
-            long told = broken.created(quiet).getHeader().getRevision();
+            long lastRevision = broken.created(quiet).getHeader().getRevision();
             long last = fresh.api().hurry(3000, i -> ApiClient.putRequest("other/" + i, ByteString.EMPTY));
             fresh.api().compact(last);
             if (fresh.kind().isNightjar()) {
-                told = broken.next().getHeader().getRevision();
+                lastRevision = broken.next().getHeader().getRevision();
             }
             relay.tear();
             assertThat(broken.end().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
-            var _ = next.created(quiet.setStartRevision(told + 1));
+            var _ = next.created(quiet.setStartRevision(lastRevision + 1));
             fresh.api().put("quiet/a", "");
             assertThat(WireText.of(next.next()))
                     .isEqualTo(

@@ -21,7 +21,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Answers to create requests: accepted, refused, and which id a watch gets. */
+/** Tests the validation of create requests and the assignment of watch IDs. */
 @OnEveryServer(Members.ONE_AND_THREE)
 class WatchCreateTest {
     @RegisterExtension
@@ -32,7 +32,7 @@ class WatchCreateTest {
     }
 
     @Test
-    void a_watch_from_now_sees_the_next_put() {
+    void watch_without_a_start_revision_receives_the_next_put() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             assertThat(WireText.of(call.created(WatchCall.key("foo")))).isEqualTo("#0 @1 created");
             fresh.api().put("foo", "bar");
@@ -41,7 +41,7 @@ class WatchCreateTest {
     }
 
     @Test
-    void every_response_names_cluster_member_and_term() {
+    void every_response_header_has_cluster_id_member_id_and_term() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             ResponseHeader created = call.created(WatchCall.key("foo")).getHeader();
             assertThat(created.getClusterId()).isNotZero();
@@ -76,7 +76,7 @@ class WatchCreateTest {
     }
 
     @Test
-    void answers_come_in_the_order_of_the_requests() {
+    void responses_are_sent_in_request_order() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             for (int i = 0; i < 100; i++) {
                 call.create(WatchCall.key("a"));
@@ -92,31 +92,31 @@ class WatchCreateTest {
     }
 
     @Test
-    void a_refusal_names_the_first_thing_that_is_wrong() {
+    void rejection_reports_the_first_validation_error() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("a").setWatchId(7));
-            var wrong =
+            var invalid =
                     WatchCall.key("b").setRangeEnd(WatchCall.key("a").getKey()).setWatchId(7);
-            assertThat(call.created(wrong.clone().setStartRevision(-1)).getCancelReason())
+            assertThat(call.created(invalid.clone().setStartRevision(-1)).getCancelReason())
                     .isEqualTo("etcdserver: mvcc: required revision has been compacted");
-            assertThat(call.created(wrong).getCancelReason()).isEqualTo("mvcc: watcher range is empty");
+            assertThat(call.created(invalid).getCancelReason()).isEqualTo("mvcc: watcher range is empty");
         }
     }
 
-    /** In place of an id, -1 means "none" or "all"; etcd gives it to a watch all the same. */
+    /** Watch ID -1 means "no watch" or "all watches" in responses. etcd nevertheless allows a client to choose it. */
     @Test
-    void negative_ids_can_be_chosen_but_for_the_one_that_means_no_watch() {
+    void negative_ids_other_than_minus_one_are_accepted() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             assertThat(WireText.of(call.created(WatchCall.key("a").setWatchId(-2))))
                     .isEqualTo("#-2 @1 created");
-            WatchResponse none = call.created(WatchCall.key("a").setWatchId(-1));
-            assertThat(none.getWatchId()).isEqualTo(-1);
-            assertThat(none.getCanceled()).isEqualTo(fresh.kind().isNightjar());
+            WatchResponse reserved = call.created(WatchCall.key("a").setWatchId(-1));
+            assertThat(reserved.getWatchId()).isEqualTo(-1);
+            assertThat(reserved.getCanceled()).isEqualTo(fresh.kind().isNightjar());
         }
     }
 
     @Test
-    void automatic_ids_step_over_chosen_ones() {
+    void automatic_ids_skip_client_assigned_ids() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             assertThat(WireText.of(call.created(WatchCall.key("a").setWatchId(1))))
                     .isEqualTo("#1 @1 created");
@@ -128,7 +128,7 @@ class WatchCreateTest {
     }
 
     @Test
-    void a_refused_duplicate_leaves_the_first_watch_alone() {
+    void rejected_duplicate_id_does_not_affect_the_existing_watch() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("a").setWatchId(7));
             var _ = call.created(WatchCall.key("b").setWatchId(7));
@@ -139,7 +139,7 @@ class WatchCreateTest {
     }
 
     @Test
-    void a_cancelled_id_can_be_chosen_again() {
+    void id_of_a_canceled_watch_can_be_reused() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("a").setWatchId(7));
             for (int id = 0; id < 7; id++) {
@@ -157,7 +157,7 @@ class WatchCreateTest {
     }
 
     @Test
-    void ids_belong_to_one_stream() {
+    void ids_are_scoped_to_the_stream() {
         try (WatchCall first = WatchCall.open(fresh.api());
                 WatchCall second = WatchCall.open(fresh.api())) {
             assertThat(first.created(WatchCall.key("a")).getWatchId()).isZero();
@@ -170,7 +170,7 @@ class WatchCreateTest {
     }
 
     @Test
-    void a_negative_start_is_refused_and_the_stream_goes_on() {
+    void negative_start_revision_is_rejected_without_closing_the_stream() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             assertThat(WireText.of(call.created(WatchCall.key("a").setStartRevision(-1))))
                     .isEqualTo("#-1 @1 created canceled \"etcdserver: mvcc: required revision has been compacted\"");
@@ -179,7 +179,7 @@ class WatchCreateTest {
     }
 
     @Test
-    void empty_ranges_are_refused_and_the_stream_goes_on() {
+    void empty_range_is_rejected_without_closing_the_stream() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             for (String end : new String[] {"a", "b"}) {
                 WatchCreateRequest.Builder empty =
@@ -192,7 +192,7 @@ class WatchCreateTest {
     }
 
     @Test
-    void a_request_that_says_nothing_is_passed_over() {
+    void empty_request_is_ignored() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             call.send(WatchRequest.getDefaultInstance());
             assertThat(WireText.of(call.created(WatchCall.key("a")))).isEqualTo("#0 @1 created");

@@ -20,7 +20,7 @@ import dev.nightjar.verify.driver.WatchCall;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Which writes make events, and in which order; the same live and from history. */
+/** Tests which writes produce events and in which order, both live and replayed from history. */
 @OnEveryServer
 class WatchEventTest {
     @RegisterExtension
@@ -31,8 +31,8 @@ class WatchEventTest {
     }
 
     @Test
-    void a_put_that_changes_nothing_is_an_event_and_a_deletion_of_nothing_is_none() {
-        assertTold(
+    void put_of_the_same_value_produces_an_event_but_delete_of_a_missing_key_does_not() {
+        assertLiveAndReplayedEvents(
                 () -> {
                     fresh.api().put("k", "a");
                     fresh.api().put("k", "a");
@@ -53,8 +53,8 @@ class WatchEventTest {
     }
 
     @Test
-    void the_events_of_a_transaction_come_in_the_order_of_its_operations_those_of_nested_ones_in_their_place() {
-        assertTold(
+    void events_of_nested_transactions_are_in_operation_order() {
+        assertLiveAndReplayedEvents(
                 () -> {
                     fresh.api().put("k5", "old");
                     TxnRequest inner = TxnRequest.newBuilder()
@@ -80,7 +80,7 @@ class WatchEventTest {
                 "PUT k1= c3 m3 v1");
     }
 
-    private void assertTold(Runnable writes, String... events) {
+    private void assertLiveAndReplayedEvents(Runnable writes, String... events) {
         try (WatchCall live = WatchCall.open(fresh.api());
                 WatchCall replay = WatchCall.open(fresh.api())) {
             var _ = live.created(WatchCall.prefix("k"));

@@ -17,7 +17,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Watches that want only puts, only deletions, or neither; live and from history. */
+/** Tests the NOPUT and NODELETE filters, both live and replayed from history. */
 @OnEveryServer
 class WatchFilterTest {
     @RegisterExtension
@@ -29,7 +29,7 @@ class WatchFilterTest {
 
     @Test
     void filters_drop_live_events() {
-        assertThat(filtered(0))
+        assertThat(filteredResponses(0))
                 .containsExactlyInAnyOrder(
                         "#0 @3 DELETE foo m3",
                         "#1 @2 PUT foo=a c2 m2 v1",
@@ -39,15 +39,16 @@ class WatchFilterTest {
 
     @Test
     void filters_drop_replayed_events() {
-        assertThat(filtered(1))
+        assertThat(filteredResponses(1))
                 .containsExactlyInAnyOrder(
                         "#0 @4 DELETE foo m3", "#1 @4 PUT foo=a c2 m2 v1", "#3 @4 PUT foo=a c2 m2 v1; DELETE foo m3");
     }
 
     /**
-     * Four watches of foo, beginning at {@code start}: no puts, no deletes, neither (twice named), all; and a fence.
+     * Returns the event responses of four watches on "foo": NOPUT, NODELETE, both (with NOPUT repeated), and an unknown
+     * filter. A fifth watch on a fence key marks the end of the responses.
      */
-    private List<String> filtered(long start) {
+    private List<String> filteredResponses(long start) {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             if (start > 0) {
                 write();
@@ -59,21 +60,23 @@ class WatchFilterTest {
                     .addFilters(FilterType.NOPUT)
                     .addFilters(FilterType.NODELETE)
                     .addFilters(FilterType.NOPUT));
-            call.create(foo.clone().addFiltersValue(99)); // one that has no name drops nothing
+            call.create(foo.clone().addFiltersValue(99)); // an unknown filter is ignored
             call.create(WatchCall.key("fence"));
             int events = start > 0 ? 3 : 4;
-            List<String> all = new ArrayList<>();
+            List<String> responses = new ArrayList<>();
             if (start == 0) {
-                all.addAll(WireText.of(call.until(response -> response.getCreated() && response.getWatchId() == 4)));
+                responses.addAll(
+                        WireText.of(call.until(response -> response.getCreated() && response.getWatchId() == 4)));
                 write();
             }
-            while (all.stream().filter(line -> line.contains("foo")).count() < events) {
-                all.add(WireText.of(call.next()));
+            while (responses.stream().filter(line -> line.contains("foo")).count() < events) {
+                responses.add(WireText.of(call.next()));
             }
             fresh.api().put("fence", "");
-            all.addAll(WireText.of(call.until(response -> WireText.of(response).contains("fence=")
-                    && response.getHeader().getRevision() == 5)));
-            return all.stream().filter(line -> line.contains("foo")).toList();
+            responses.addAll(
+                    WireText.of(call.until(response -> WireText.of(response).contains("fence=")
+                            && response.getHeader().getRevision() == 5)));
+            return responses.stream().filter(line -> line.contains("foo")).toList();
         }
     }
 

@@ -21,13 +21,13 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Responses that are too large for one message. */
+/** Tests the fragmentation of large watch responses. */
 @OnEveryServer
 class WatchFragmentTest {
-    /** The largest request by default (1.5 MiB) and half a mebibyte. */
-    private static final int PART_LIMIT = 2 << 20;
+    /** The default request size limit (1.5 MiB) plus 512 KiB. */
+    private static final int MAX_FRAGMENT_BYTES = 2 << 20;
 
-    private static final int VALUE = 1 << 20;
+    private static final int VALUE_BYTES = 1 << 20;
 
     @RegisterExtension
     final FreshServer fresh;
@@ -37,67 +37,69 @@ class WatchFragmentTest {
     }
 
     @Test
-    void a_long_history_of_large_values_comes_in_parts_that_can_be_received() {
+    void history_of_large_values_is_fragmented_within_the_size_limit() {
         putLarge(10);
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("big").setStartRevision(1).setFragment(true));
-            List<WatchResponse> parts = call.events(10);
-            assertThat(parts).hasSizeGreaterThan(1).allSatisfy(WatchFragmentTest::assertFits);
-            assertOneResponse(parts);
-            assertThat(revisions(parts)).containsExactly(2L, 3L, 4L, 5L, 6L, 7L, 8L, 9L, 10L, 11L);
+            List<WatchResponse> fragments = call.events(10);
+            assertThat(fragments).hasSizeGreaterThan(1).allSatisfy(WatchFragmentTest::assertWithinSizeLimit);
+            assertOneResponse(fragments);
+            assertThat(revisions(fragments)).containsExactly(2L, 3L, 4L, 5L, 6L, 7L, 8L, 9L, 10L, 11L);
         }
     }
 
-    /** With previous values one revision is larger than any part may be, so it has to be split. */
+    /** Previous values make the single revision exceed the fragment size limit. */
     @Test
-    void a_large_revision_is_split_for_those_who_can_join_it() {
-        putTogether(12, 100 << 10);
-        putTogether(12, 100 << 10);
+    void large_revision_is_split_if_fragmentation_is_enabled() {
+        putInOneTxn(12, 100 << 10);
+        putInOneTxn(12, 100 << 10);
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var watch = WatchCall.prefix("big").setPrevKv(true).setFragment(true);
             var _ = call.created(watch.setStartRevision(3));
-            List<WatchResponse> parts = call.events(12);
-            assertThat(parts).hasSizeGreaterThan(1).allSatisfy(WatchFragmentTest::assertFits);
-            assertOneResponse(parts);
-            assertThat(revisions(parts)).hasSize(12).containsOnly(3L);
+            List<WatchResponse> fragments = call.events(12);
+            assertThat(fragments).hasSizeGreaterThan(1).allSatisfy(WatchFragmentTest::assertWithinSizeLimit);
+            assertOneResponse(fragments);
+            assertThat(revisions(fragments)).hasSize(12).containsOnly(3L);
         }
     }
 
-    private static void assertOneResponse(List<WatchResponse> parts) {
-        assertThat(parts.stream().map(WatchResponse::getFragment).toList().reversed())
-                .as("all parts but the last are marked")
+    private static void assertOneResponse(List<WatchResponse> fragments) {
+        assertThat(fragments.stream().map(WatchResponse::getFragment).toList().reversed())
+                .as("the fragment flag is set on all but the last fragment")
                 .startsWith(false)
                 .containsOnlyOnce(false);
-        assertThat(parts.stream().map(part -> part.getHeader().getRevision()).distinct())
+        assertThat(fragments.stream()
+                        .map(fragment -> fragment.getHeader().getRevision())
+                        .distinct())
                 .hasSize(1);
     }
 
-    private static void assertFits(WatchResponse part) {
-        assertThat(part.getWatchId()).isZero();
-        assertThat(part.getEventsCount() == 1 || part.getSerializedSize() < PART_LIMIT)
+    private static void assertWithinSizeLimit(WatchResponse fragment) {
+        assertThat(fragment.getWatchId()).isZero();
+        assertThat(fragment.getEventsCount() == 1 || fragment.getSerializedSize() < MAX_FRAGMENT_BYTES)
                 .isTrue();
     }
 
-    private static List<Long> revisions(List<WatchResponse> parts) {
-        return parts.stream()
-                .flatMap(part -> part.getEventsList().stream())
+    private static List<Long> revisions(List<WatchResponse> fragments) {
+        return fragments.stream()
+                .flatMap(fragment -> fragment.getEventsList().stream())
                 .map(event -> event.getKv().getModRevision())
                 .toList();
     }
 
     @Test
-    void one_revision_is_never_split_for_those_who_cannot_join_it() {
-        putTogether(12, 100 << 10);
+    void revision_is_not_split_if_fragmentation_is_disabled() {
+        putInOneTxn(12, 100 << 10);
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.prefix("big").setStartRevision(1));
-            WatchResponse whole = call.next();
-            assertThat(whole.getEventsCount()).isEqualTo(12);
-            assertThat(whole.getFragment()).isFalse();
+            WatchResponse response = call.next();
+            assertThat(response.getEventsCount()).isEqualTo(12);
+            assertThat(response.getFragment()).isFalse();
         }
     }
 
     @Test
-    void an_event_that_is_larger_than_a_part_comes_alone_and_whole() {
+    void event_above_the_size_limit_is_sent_whole_in_its_own_fragment() {
         ByteString value = ByteString.copyFrom(new byte[3 * (1 << 19) - 1024]);
         for (int i = 0; i < 3; i++) {
             fresh.api().put(ByteString.copyFromUtf8("big"), value);
@@ -105,18 +107,18 @@ class WatchFragmentTest {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var watch = WatchCall.key("big").setPrevKv(true).setFragment(true);
             var _ = call.created(watch.setStartRevision(1));
-            List<WatchResponse> parts = call.events(3);
-            assertThat(parts).hasSize(3);
-            assertThat(parts.getLast().getSerializedSize()).isGreaterThan(PART_LIMIT);
-            assertThat(revisions(parts)).containsExactly(2L, 3L, 4L);
+            List<WatchResponse> fragments = call.events(3);
+            assertThat(fragments).hasSize(3);
+            assertThat(fragments.getLast().getSerializedSize()).isGreaterThan(MAX_FRAGMENT_BYTES);
+            assertThat(revisions(fragments)).containsExactly(2L, 3L, 4L);
         }
     }
 
-    /** etcd puts up to a thousand revisions into one response, and this client breaks off. */
+    /** etcd batches up to 1,000 revisions into one response, which exceeds this client's receive limit. */
     @Test
-    void a_client_that_takes_four_mebibytes_can_replay_more_without_joining_parts() {
+    void client_with_a_4_mib_receive_limit_replays_a_larger_history_without_fragmentation() {
         for (int i = 0; i < 4; i++) {
-            putTogether(12, 100 << 10);
+            putInOneTxn(12, 100 << 10);
         }
         try (ApiClient small = new ApiClient(fresh.server().endpoint(), 4 << 20);
                 WatchCall call = WatchCall.open(small)) {
@@ -133,24 +135,24 @@ class WatchFragmentTest {
     }
 
     @Test
-    void the_parts_of_a_response_follow_one_another() {
+    void fragments_are_not_interleaved_with_other_responses() {
         putLarge(6);
         try (WatchCall call = WatchCall.open(fresh.api())) {
             for (int i = 0; i < 4; i++) {
                 call.create(WatchCall.key("big").setStartRevision(1).setFragment(true));
             }
             call.create(WatchCall.key("small"));
-            long open = -1;
+            long fragmentedWatchId = -1;
             int events = 0;
             while (events < 24) {
                 WatchResponse response = call.next();
-                if (open >= 0) {
+                if (fragmentedWatchId >= 0) {
                     assertThat(response.getWatchId())
-                            .as("the next part belongs to the same watch")
-                            .isEqualTo(open);
+                            .as("the next fragment belongs to the same watch")
+                            .isEqualTo(fragmentedWatchId);
                     assertThat(response.getEventsCount()).isPositive();
                 }
-                open = response.getFragment() ? response.getWatchId() : -1;
+                fragmentedWatchId = response.getFragment() ? response.getWatchId() : -1;
                 events += response.getEventsCount();
                 fresh.api().put("small", "");
                 call.requestProgress();
@@ -163,11 +165,11 @@ class WatchFragmentTest {
 
     private void putLarge(int count) {
         for (int i = 0; i < count; i++) {
-            fresh.api().put(ByteString.copyFromUtf8("big"), ByteString.copyFrom(new byte[VALUE]));
+            fresh.api().put(ByteString.copyFromUtf8("big"), ByteString.copyFrom(new byte[VALUE_BYTES]));
         }
     }
 
-    private void putTogether(int keys, int size) {
+    private void putInOneTxn(int keys, int size) {
         TxnRequest.Builder txn = TxnRequest.newBuilder();
         for (int i = 0; i < keys; i++) {
             txn.addSuccess(RequestOp.newBuilder()

@@ -27,7 +27,7 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Watches that begin in the past or in the future: no gap, no repeat, whole revisions. */
+/** Tests that watches with a past or future start revision receive whole revisions without gaps or duplicates. */
 @OnEveryServer
 class WatchHistoryTest {
     @RegisterExtension
@@ -38,17 +38,17 @@ class WatchHistoryTest {
     }
 
     @Test
-    void a_future_start_waits_for_its_revision() {
+    void watch_with_a_future_start_revision_skips_earlier_events() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             assertThat(WireText.of(call.created(WatchCall.key("foo").setStartRevision(10))))
                     .isEqualTo("#0 @1 created");
-            puts("foo", 9);
+            putSequentially("foo", 9);
             assertThat(WireText.of(call.next())).isEqualTo("#0 @10 PUT foo=9 c2 m10 v9");
         }
     }
 
     @Test
-    void the_largest_start_is_accepted_and_never_reached() {
+    void maximum_start_revision_is_accepted_and_never_reached() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("foo").setStartRevision(Long.MAX_VALUE));
             var _ = call.created(WatchCall.key("foo"));
@@ -58,7 +58,7 @@ class WatchHistoryTest {
     }
 
     @Test
-    void the_whole_history_of_a_prefix_is_replayed_in_order() {
+    void history_of_a_prefix_is_replayed_in_order() {
         fresh.api().put("foo1", "a");
         fresh.api().put("foo2", "b");
         fresh.api().put("foo1", "c");
@@ -72,7 +72,7 @@ class WatchHistoryTest {
     }
 
     @Test
-    void a_start_at_the_current_revision_replays_it() {
+    void watch_starting_at_the_current_revision_replays_it() {
         fresh.api().put("foo", "a");
         fresh.api().put("foo", "b");
         try (WatchCall call = WatchCall.open(fresh.api())) {
@@ -84,8 +84,8 @@ class WatchHistoryTest {
     }
 
     @Test
-    void a_thousand_revisions_come_before_any_progress() {
-        hurry("foo", 1001);
+    void long_history_is_replayed_before_any_progress_notification() {
+        putPipelined("foo", 1001);
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("foo").setStartRevision(1).setProgressNotify(true));
             List<WatchResponse> responses = call.events(1001);
@@ -101,13 +101,13 @@ class WatchHistoryTest {
         }
     }
 
-    /** A request is forgotten while a watch is being caught up, so it is repeated until it is answered. */
+    /** Repeats the progress request until there is a response, because it is dropped while a watch is unsynced. */
     private static void awaitProgress(WatchCall call, String expected) {
         for (int i = 0; i < 600; i++) {
             call.requestProgress();
-            var answer = call.nextWithin(Duration.ofMillis(100));
-            if (answer.isPresent()) {
-                assertThat(WireText.of(answer.get())).isEqualTo(expected);
+            var response = call.nextWithin(Duration.ofMillis(100));
+            if (response.isPresent()) {
+                assertThat(WireText.of(response.get())).isEqualTo(expected);
                 return;
             }
         }
@@ -115,10 +115,10 @@ class WatchHistoryTest {
     }
 
     @Test
-    void the_events_of_a_transaction_arrive_together_live_and_replayed() {
+    void transaction_events_arrive_in_one_response_live_and_replayed() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.prefix("k"));
-            putTogether(0);
+            putInOneTxn(0);
             String expected = "#%d @2 PUT k0=0 c2 m2 v1; PUT k1=0 c2 m2 v1; PUT k2=0 c2 m2 v1";
             assertThat(WireText.of(call.next())).isEqualTo(expected.formatted(0));
             var _ = call.created(WatchCall.prefix("k").setStartRevision(1));
@@ -127,10 +127,10 @@ class WatchHistoryTest {
     }
 
     @Test
-    void a_long_history_is_cut_between_revisions_only() {
+    void long_history_is_batched_on_revision_boundaries() {
         int transactions = 1500;
         for (int i = 0; i < transactions; i++) {
-            putTogether(i);
+            putInOneTxn(i);
         }
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.prefix("k").setStartRevision(1));
@@ -148,62 +148,64 @@ class WatchHistoryTest {
     }
 
     @Test
-    void many_watches_replay_beside_refused_ones() {
-        hurry("x", 1000);
+    void many_watches_replay_history_while_others_are_rejected() {
+        putPipelined("x", 1000);
         try (WatchCall call = WatchCall.open(fresh.api())) {
             for (int i = 0; i < 50; i++) {
                 call.create(WatchCall.key("x").setStartRevision(2));
                 call.create(WatchCall.key("x").setStartRevision(-1));
             }
             Map<Long, List<Long>> byWatch = new HashMap<>();
-            int refused = 0;
+            int rejected = 0;
             for (WatchResponse response : call.events(50 * 1000)) {
-                refused += response.getCanceled() && response.getWatchId() == -1 ? 1 : 0;
+                rejected += response.getCanceled() && response.getWatchId() == -1 ? 1 : 0;
                 response.getEventsList()
                         .forEach(event -> byWatch.computeIfAbsent(response.getWatchId(), _ -> new ArrayList<>())
                                 .add(event.getKv().getModRevision()));
             }
-            assertThat(refused).isEqualTo(50);
+            assertThat(rejected).isEqualTo(50);
             assertThat(byWatch).hasSize(50);
-            List<Long> all = LongStream.rangeClosed(2, 1001).boxed().toList();
+            List<Long> expected = LongStream.rangeClosed(2, 1001).boxed().toList();
             assertThat(byWatch.values())
-                    .allSatisfy(revisions -> assertThat(revisions).isEqualTo(all));
+                    .allSatisfy(revisions -> assertThat(revisions).isEqualTo(expected));
         }
     }
 
     /**
-     * The header of a created response says which revision the watch has skipped up to, and clients resume from it.
-     * etcd reads the number just after registering, so its header may already count writes whose events follow.
+     * Clients resume from the header revision of the created response, so the first event must follow it directly. etcd
+     * reads that revision after registering the watch, so its header may cover events that are still to be delivered.
      */
     @Test
-    void under_writes_the_first_event_comes_right_after_the_created_revision_and_with_all_of_its_transaction()
-            throws InterruptedException {
-        try (BusyWriter writer = new BusyWriter(8, this::putTogether)) {
+    void first_event_batch_directly_follows_the_created_revision_under_concurrent_writes() throws InterruptedException {
+        try (BusyWriter writer = new BusyWriter(8, this::putInOneTxn)) {
             for (int i = 0; i < 1200; i++) {
                 try (WatchCall call = WatchCall.open(fresh.api())) {
-                    long skipped =
+                    long createdRevision =
                             call.created(WatchCall.prefix("k")).getHeader().getRevision();
-                    List<Long> told = revisions(List.of(call.next()));
-                    long first = told.getFirst();
-                    assertThat(told).startsWith(first, first, first);
-                    assertThat(first).isBetween(fresh.kind().isNightjar() ? skipped + 1 : skipped - 50, skipped + 1);
+                    List<Long> received = revisions(List.of(call.next()));
+                    long first = received.getFirst();
+                    assertThat(received).startsWith(first, first, first);
+                    assertThat(first)
+                            .isBetween(
+                                    fresh.kind().isNightjar() ? createdRevision + 1 : createdRevision - 50,
+                                    createdRevision + 1);
                 }
             }
             assertThat(writer.stop()).as("transactions").isGreaterThan(100);
         }
     }
 
-    private void puts(String key, int count) {
+    private void putSequentially(String key, int count) {
         for (int i = 1; i <= count; i++) {
             fresh.api().put(key, Integer.toString(i));
         }
     }
 
-    private void hurry(String key, int count) {
+    private void putPipelined(String key, int count) {
         var _ = fresh.api().hurry(count, i -> ApiClient.putRequest(key, ByteString.copyFromUtf8("v" + i)));
     }
 
-    private void putTogether(int value) {
+    private void putInOneTxn(int value) {
         TxnRequest.Builder txn = TxnRequest.newBuilder();
         for (int key = 0; key < 3; key++) {
             txn.addSuccess(RequestOp.newBuilder()

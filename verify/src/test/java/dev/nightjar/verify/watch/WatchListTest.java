@@ -30,28 +30,31 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What informers do: list, then watch from the revision of the list; and streams that come and go. */
+/**
+ * Tests the access patterns of Kubernetes informers: list then watch from the list's revision, and short-lived streams.
+ */
 @OnEveryServer
 class WatchListTest {
     private static final Logger LOG = LoggerFactory.getLogger(WatchListTest.class);
     private static final int WRITERS = 48;
-    private static final int KEYS_OF_A_WRITER = 40;
+    private static final int KEYS_PER_WRITER = 40;
 
     /**
-     * History must not wait for a timer: etcd's is 100 ms. Wide enough for a busy machine, since it bounds the median.
+     * Bound on the median latency of the first replayed event. It is below the 100 ms period of etcd's sync loop, so it
+     * detects waiting for such a timer.
      */
-    private static final long FIRST_EVENT_MILLIS = 50;
+    private static final long MAX_FIRST_EVENT_MILLIS = 50;
 
-    /** On a machine on which all is slow, history may take as long as so many new events take. */
-    private static final int FIRST_EVENT_TIMES = 10;
+    /** On a slow machine, the bound is this multiple of the median latency of live events instead. */
+    private static final int MAX_FIRST_EVENT_FACTOR = 10;
 
-    /** For ten thousand streams: a few hundred bytes kept of each would be more. */
-    private static final long HEAP_REST_BOUND = 2 << 20;
+    /** Heap growth allowed for 10,000 streams. A leak of a few hundred bytes per stream exceeds it. */
+    private static final long MAX_HEAP_GROWTH_BYTES = 2 << 20;
 
     @RegisterExtension
     final FreshServer fresh;
 
-    /** Keys of writers that have the answer, with its revision. */
+    /** The revision of each acknowledged put, by key. */
     private final Map<ByteString, Long> acknowledged = new ConcurrentHashMap<>();
 
     WatchListTest(ServerKind kind) {
@@ -59,33 +62,33 @@ class WatchListTest {
     }
 
     @Test
-    void list_and_watch_together_miss_nothing_and_repeat_nothing() throws Exception {
+    void list_then_watch_has_no_gaps_or_duplicates() throws Exception {
         try (ExecutorService writers = Executors.newFixedThreadPool(WRITERS)) {
             List<Future<?>> running = new ArrayList<>();
             for (int writer = 0; writer < WRITERS; writer++) {
                 String prefix = "n/" + writer + "/";
                 running.add(writers.submit(() -> {
-                    for (int i = 0; i < KEYS_OF_A_WRITER; i++) {
+                    for (int i = 0; i < KEYS_PER_WRITER; i++) {
                         acknowledged.put(
                                 ByteString.copyFromUtf8(prefix + i), fresh.api().put(prefix + i, ""));
                     }
                 }));
             }
             for (int i = 0; i < 5; i++) {
-                assertListThenWatchIsWhole();
+                assertListThenWatchIsComplete();
             }
             for (Future<?> writer : running) {
                 writer.get();
             }
         }
-        assertThat(list().getCount()).isEqualTo(WRITERS * KEYS_OF_A_WRITER);
+        assertThat(list().getCount()).isEqualTo(WRITERS * KEYS_PER_WRITER);
     }
 
-    /** The list and the events after it are, at the revision of the last event, the list of that revision. */
-    private void assertListThenWatchIsWhole() {
+    /** Asserts that a list plus the subsequent events equals a list at the revision of the last event. */
+    private void assertListThenWatchIsComplete() {
         RangeResponse list = list();
-        List<ByteString> known = new ArrayList<>();
-        list.getKvsList().forEach(kv -> known.add(kv.getKey()));
+        List<ByteString> cachedKeys = new ArrayList<>();
+        list.getKvsList().forEach(kv -> cachedKeys.add(kv.getKey()));
         long last = list.getHeader().getRevision();
         long target = fresh.api().put("n/fence", "");
         try (WatchCall call = WatchCall.open(fresh.api())) {
@@ -95,39 +98,40 @@ class WatchListTest {
                     assertThat(event.getKv().getModRevision()).isGreaterThan(last);
                     last = event.getKv().getModRevision();
                     if (event.getKv().getVersion() == 1) {
-                        known.add(event.getKv().getKey());
+                        cachedKeys.add(event.getKv().getKey());
                     }
                 }
             }
         }
-        RangeRequest then = everything().setRevision(last).setKeysOnly(true).build();
-        List<ByteString> truth = fresh.api().kv().range(then).getKvsList().stream()
+        RangeRequest atLastRevision =
+                listRequest().setRevision(last).setKeysOnly(true).build();
+        List<ByteString> expectedKeys = fresh.api().kv().range(atLastRevision).getKvsList().stream()
                 .map(kv -> kv.getKey())
                 .toList();
-        assertThat(known).containsExactlyInAnyOrderElementsOf(truth);
+        assertThat(cachedKeys).containsExactlyInAnyOrderElementsOf(expectedKeys);
         long reached = last;
         acknowledged.forEach((key, revision) -> {
             if (revision <= reached) {
-                assertThat(known).contains(key);
+                assertThat(cachedKeys).contains(key);
             }
         });
         var _ = fresh.api().delete("n/fence");
     }
 
     private RangeResponse list() {
-        return fresh.api().kv().range(everything().build());
+        return fresh.api().kv().range(listRequest().build());
     }
 
-    private static RangeRequest.Builder everything() {
+    private static RangeRequest.Builder listRequest() {
         var range = WatchCall.prefix("n/");
         return RangeRequest.newBuilder().setKey(range.getKey()).setRangeEnd(range.getRangeEnd());
     }
 
     @Test
-    void history_begins_to_flow_soon() {
+    void history_replay_starts_promptly() {
         var _ = fresh.api().hurry(2000, i -> ApiClient.putRequest("k", ByteString.copyFromUtf8("v" + i)));
-        List<Long> history = new ArrayList<>();
-        List<Long> news = new ArrayList<>();
+        List<Long> replayLatencies = new ArrayList<>();
+        List<Long> liveLatencies = new ArrayList<>();
         try (WatchCall call = WatchCall.open(fresh.api());
                 WatchCall live = WatchCall.open(fresh.api())) {
             var _ = live.created(WatchCall.key("new"));
@@ -135,22 +139,23 @@ class WatchListTest {
                 long begin = System.nanoTime();
                 var _ = call.created(WatchCall.key("k").setStartRevision(2));
                 assertThat(call.next().getEventsCount()).isPositive();
-                history.add(millisSince(begin));
+                replayLatencies.add(millisSince(begin));
                 call.cancel(i);
                 var _ = call.until(response -> response.getCanceled());
                 begin = System.nanoTime();
                 fresh.api().put("new", "v");
                 assertThat(live.next().getEventsCount()).isEqualTo(1);
-                news.add(millisSince(begin));
+                liveLatencies.add(millisSince(begin));
             }
         }
         LOG.info(
-                "{}: from create request to the first event of history: {} ms; from put to event: {} ms",
+                "{}: first replayed event latency {} ms, live event latency {} ms",
                 fresh.kind(),
-                history,
-                news);
+                replayLatencies,
+                liveLatencies);
         if (fresh.kind().isNightjar()) {
-            assertThat(median(history)).isLessThan(Math.max(FIRST_EVENT_MILLIS, FIRST_EVENT_TIMES * median(news)));
+            assertThat(median(replayLatencies))
+                    .isLessThan(Math.max(MAX_FIRST_EVENT_MILLIS, MAX_FIRST_EVENT_FACTOR * median(liveLatencies)));
         }
     }
 
@@ -163,16 +168,16 @@ class WatchListTest {
     }
 
     @Test
-    void streams_that_come_and_go_leave_nothing_behind() {
-        comeAndGo(5);
-        long before = heapAtRest();
-        comeAndGo(20);
-        long growth = heapAtRest() - before;
-        LOG.info("{}: 10,000 closed streams leave {} KiB in the heap", fresh.kind(), growth >> 10);
-        assertThat(growth).isLessThan(HEAP_REST_BOUND);
+    void closed_streams_do_not_leak_memory() {
+        openAndCloseStreams(5);
+        long before = liveHeapAfterGc();
+        openAndCloseStreams(20);
+        long growth = liveHeapAfterGc() - before;
+        LOG.info("{}: 10,000 closed streams retain {} KiB of heap", fresh.kind(), growth >> 10);
+        assertThat(growth).isLessThan(MAX_HEAP_GROWTH_BYTES);
     }
 
-    private void comeAndGo(int rounds) {
+    private void openAndCloseStreams(int rounds) {
         for (int round = 0; round < rounds; round++) {
             List<WatchCall> calls = new ArrayList<>();
             try (ApiClient api = new ApiClient(fresh.server().endpoint())) {
@@ -188,14 +193,14 @@ class WatchListTest {
             }
         }
         Await.until(
-                "no watch and no stream is left",
+                "all streams and watches are removed",
                 Duration.ofSeconds(60),
                 () -> ServerHttp.metric(fresh.server(), "etcd_debugging_mvcc_watcher_total") == 0
                         && ServerHttp.metric(fresh.server(), "etcd_debugging_mvcc_watch_stream_total") == 0);
     }
 
-    /** Bytes of live objects; 0 where the server does not tell. */
-    private long heapAtRest() {
+    /** Returns the live heap in bytes after GC, or 0 if the server does not report it. */
+    private long liveHeapAfterGc() {
         fresh.server().settleMemory();
         return fresh.server().liveHeapBytes().orElse(0);
     }

@@ -16,7 +16,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The previous key-value of an event: when it comes, and what it says. */
+/** Tests the {@code prev_kv} field of events. */
 @OnEveryServer
 class WatchPreviousValueTest {
     @RegisterExtension
@@ -26,11 +26,11 @@ class WatchPreviousValueTest {
         fresh = new FreshServer(kind);
     }
 
-    private static final String[] STORY = {
+    private static final String[] EVENTS = {
         "PUT x=1 c2 m2 v1", "PUT x=2 c2 m3 v2 prev x=1 c2 m2 v1", "DELETE x m4 prev x=2 c2 m3 v2", "PUT x=3 c5 m5 v1"
     };
 
-    private void tellStory() {
+    private void writeHistory() {
         fresh.api().put("x", "1");
         fresh.api().put("x", "2");
         var _ = fresh.api().delete("x");
@@ -38,25 +38,25 @@ class WatchPreviousValueTest {
     }
 
     @Test
-    void it_comes_with_updates_and_deletions_live() {
+    void live_updates_and_deletes_have_prev_kv() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("x").setPrevKv(true));
-            tellStory();
-            assertThat(WireText.events(call.events(4))).containsExactly(STORY);
+            writeHistory();
+            assertThat(WireText.events(call.events(4))).containsExactly(EVENTS);
         }
     }
 
     @Test
-    void it_comes_with_updates_and_deletions_replayed() {
-        tellStory();
+    void replayed_updates_and_deletes_have_prev_kv() {
+        writeHistory();
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("x").setPrevKv(true).setStartRevision(1));
-            assertThat(WireText.events(call.events(4))).containsExactly(STORY);
+            assertThat(WireText.events(call.events(4))).containsExactly(EVENTS);
         }
     }
 
     @Test
-    void watches_of_one_key_do_not_share_the_wish() {
+    void prev_kv_is_sent_only_to_the_watch_that_requested_it() {
         try (WatchCall call = WatchCall.open(fresh.api());
                 WatchCall other = WatchCall.open(fresh.api())) {
             fresh.api().put("x", "1");
@@ -71,7 +71,7 @@ class WatchPreviousValueTest {
     }
 
     @Test
-    void each_key_of_a_deleted_range_has_its_own() {
+    void each_key_of_a_range_delete_has_its_own_prev_kv() {
         fresh.api().put("x1", "a");
         fresh.api().put("x2", "b");
         fresh.api().put("x1", "c");
@@ -90,8 +90,8 @@ class WatchPreviousValueTest {
     }
 
     @Test
-    void it_is_left_out_where_the_revision_before_is_compacted() {
-        tellStory();
+    void prev_kv_is_omitted_if_the_previous_revision_is_below_the_compacted_revision() {
+        writeHistory();
         fresh.api().compact(4);
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("x").setPrevKv(true).setStartRevision(4));
@@ -102,12 +102,12 @@ class WatchPreviousValueTest {
     }
 
     @Test
-    void it_comes_when_the_revision_before_is_the_compacted_one() {
-        tellStory();
+    void prev_kv_is_sent_if_the_previous_revision_is_the_compacted_revision() {
+        writeHistory();
         fresh.api().compact(3);
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("x").setPrevKv(true).setStartRevision(4));
-            assertThat(WireText.events(call.events(2))).containsExactly(STORY[2], STORY[3]);
+            assertThat(WireText.events(call.events(2))).containsExactly(EVENTS[2], EVENTS[3]);
         }
     }
 }

@@ -30,11 +30,11 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Bookmarks: periodic ones and those that a client asks for. */
+/** Tests periodic and requested progress notifications. */
 @OnEveryServer
 class WatchProgressTest {
     private static final Duration INTERVAL = Duration.ofMillis(200);
-    private static final Duration QUIET = Duration.ofMillis(700);
+    private static final Duration QUIET_PERIOD = Duration.ofMillis(700);
 
     @RegisterExtension
     final FreshServer fresh;
@@ -44,7 +44,7 @@ class WatchProgressTest {
     }
 
     @Test
-    void periodic_progress_reaches_the_watches_that_want_it() {
+    void periodic_progress_is_sent_only_to_watches_with_progress_notify() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("foo"));
             var _ = call.created(WatchCall.key("foo").setProgressNotify(true));
@@ -57,9 +57,9 @@ class WatchProgressTest {
     }
 
     @Test
-    void a_watch_that_has_just_had_events_needs_no_progress() {
+    void periodic_progress_is_skipped_after_recent_events() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            long quietSince = System.nanoTime();
+            long idleSinceNanos = System.nanoTime();
             var _ = call.created(WatchCall.key("foo").setProgressNotify(true));
             long end = System.nanoTime() + Duration.ofMillis(1500).toNanos();
             long revision = 1;
@@ -68,26 +68,26 @@ class WatchProgressTest {
                 long before = revision;
                 revision = fresh.api().put("foo", "v");
                 WatchResponse next = call.next();
-                while (next.getEventsCount() == 0 && System.nanoTime() - quietSince > INTERVAL.toNanos()) {
-                    // A slow machine: it had nothing to tell for so long that it had to speak.
+                while (next.getEventsCount() == 0 && System.nanoTime() - idleSinceNanos > INTERVAL.toNanos()) {
+                    // On a slow machine the watch can be idle for a full interval, which triggers a notification.
                     assertThat(WireText.of(next)).isEqualTo("#0 @" + before + " progress");
                     next = call.next();
                 }
                 assertThat(next.getEventsCount()).as("at revision %d", revision).isEqualTo(1);
                 assertThat(next.getHeader().getRevision()).isEqualTo(revision);
-                quietSince = begin;
+                idleSinceNanos = begin;
             }
             assertThat(WireText.of(call.next())).isEqualTo("#0 @" + revision + " progress");
         }
     }
 
     @Test
-    void a_watch_of_the_future_gets_no_progress_below_its_start() {
+    void future_watch_gets_no_progress_below_its_start_revision() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("foo").setStartRevision(4).setProgressNotify(true));
-            assertThat(call.nextWithin(QUIET)).isEmpty();
+            assertThat(call.nextWithin(QUIET_PERIOD)).isEmpty();
             call.requestProgress();
-            assertThat(call.nextWithin(QUIET)).isEmpty();
+            assertThat(call.nextWithin(QUIET_PERIOD)).isEmpty();
             for (int i = 0; i < 3; i++) {
                 fresh.api().put("other", "");
             }
@@ -96,16 +96,16 @@ class WatchProgressTest {
     }
 
     @Test
-    void a_stream_without_watches_does_not_answer() {
+    void progress_request_on_a_stream_without_watches_gets_no_response() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             call.requestProgress();
             assertThat(WireText.of(call.created(WatchCall.key("foo")))).isEqualTo("#0 @1 created");
-            assertThat(call.nextWithin(QUIET)).isEmpty();
+            assertThat(call.nextWithin(QUIET_PERIOD)).isEmpty();
         }
     }
 
     @Test
-    void one_answer_speaks_for_all_watches_of_the_stream() {
+    void one_progress_response_covers_all_watches_of_the_stream() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("foo"));
             call.requestProgress();
@@ -114,28 +114,28 @@ class WatchProgressTest {
             fresh.api().put("other", "");
             call.requestProgress();
             assertThat(WireText.of(call.next())).isEqualTo("#-1 @2 progress");
-            assertThat(call.nextWithin(QUIET)).isEmpty();
+            assertThat(call.nextWithin(QUIET_PERIOD)).isEmpty();
         }
     }
 
     @Test
-    void watches_of_a_quiet_key_can_be_asked_about_whatever_their_start() {
+    void progress_request_for_an_idle_key_succeeds_for_any_past_start_revision() {
         fresh.api().put("other", "");
         for (long start : new long[] {0, 1, 2}) {
             try (WatchCall call = WatchCall.open(fresh.api())) {
                 var _ = call.created(WatchCall.key("quiet").setStartRevision(start));
-                Optional<WatchResponse> answer = Optional.empty();
-                for (int i = 0; i < 10 && answer.isEmpty(); i++) {
+                Optional<WatchResponse> progress = Optional.empty();
+                for (int i = 0; i < 10 && progress.isEmpty(); i++) {
                     call.requestProgress();
-                    answer = call.nextWithin(Duration.ofMillis(100));
+                    progress = call.nextWithin(Duration.ofMillis(100));
                 }
-                assertThat(answer.map(WireText::of)).as("start %d", start).hasValue("#-1 @2 progress");
+                assertThat(progress.map(WireText::of)).as("start %d", start).hasValue("#-1 @2 progress");
             }
         }
     }
 
     @Test
-    void a_watch_from_the_past_that_found_nothing_gets_periodic_progress() {
+    void past_watch_without_matching_events_gets_periodic_progress() {
         fresh.api().put("other", "");
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("quiet").setStartRevision(1).setProgressNotify(true));
@@ -144,7 +144,7 @@ class WatchProgressTest {
     }
 
     @Test
-    void events_that_are_filtered_away_do_not_put_off_progress() throws InterruptedException {
+    void filtered_events_do_not_delay_periodic_progress() throws InterruptedException {
         try (WatchCall call = WatchCall.open(fresh.api());
                 BusyWriter writer = new BusyWriter(1, i -> fresh.api().put("foo", "v" + i))) {
             var _ = call.created(
@@ -156,9 +156,9 @@ class WatchProgressTest {
         }
     }
 
-    /** etcd says nothing at all as long as one watch of the stream is behind or ahead. */
+    /** etcd sends no response while any watch of the stream is unsynced or starts in the future. */
     @Test
-    void a_watch_of_the_future_does_not_hold_up_the_progress_of_others() {
+    void future_watch_does_not_block_progress_of_other_watches() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("foo").setWatchId(11));
             var _ = call.created(WatchCall.key("foo").setWatchId(12).setStartRevision(1_000_001));
@@ -171,9 +171,9 @@ class WatchProgressTest {
         }
     }
 
-    /** Far more answers than a stream has room for. */
+    /** The responses far exceed the capacity of the stream's outbound queue. */
     @Test
-    void of_very_many_watches_each_that_can_be_is_answered_for_when_one_starts_in_the_future() {
+    void progress_is_sent_to_each_of_many_watches_if_one_starts_in_the_future() {
         int watches = 20_000;
         try (WatchCall call = WatchCall.open(fresh.api())) {
             call.create(WatchCall.key("foo").setStartRevision(1_000_001));
@@ -186,11 +186,11 @@ class WatchProgressTest {
                 assertThat(call.nextWithin(Duration.ofSeconds(1))).isEmpty();
                 return;
             }
-            Set<Long> answered = new HashSet<>();
-            while (answered.size() < watches) {
-                answered.add(call.next().getWatchId());
+            Set<Long> notified = new HashSet<>();
+            while (notified.size() < watches) {
+                notified.add(call.next().getWatchId());
             }
-            assertThat(answered).doesNotContain(0L, -1L);
+            assertThat(notified).doesNotContain(0L, -1L);
         }
     }
 
@@ -200,8 +200,9 @@ class WatchProgressTest {
         StreamLog log = new StreamLog();
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var watch = WatchCall.key("k").setStartRevision(1);
-            long begun = fresh.api().hurry(3000, _ -> ApiClient.putRequest("k", ByteString.copyFromUtf8("old")));
-            for (long revision = 2; revision <= begun; revision++) {
+            long initialRevision =
+                    fresh.api().hurry(3000, _ -> ApiClient.putRequest("k", ByteString.copyFromUtf8("old")));
+            for (long revision = 2; revision <= initialRevision; revision++) {
                 history.apply(revision, Operation.put("k", "old"));
             }
             log.asked(watch.build());
@@ -217,27 +218,29 @@ class WatchProgressTest {
         fresh.kind().watchChecks().assertKept(List.of(log), history);
     }
 
-    /** Each revision is an event of the watch, so that a bookmark must name the last one that was told. */
+    /**
+     * Every revision matches the watch, so a progress notification must carry the revision of the last delivered event.
+     */
     @Test
-    void asked_each_millisecond_of_a_long_replay_under_writes_progress_is_true() throws InterruptedException {
+    void progress_is_exact_when_requested_every_millisecond_during_replay_under_writes() throws InterruptedException {
         var _ = fresh.api().hurry(20_000, _ -> ApiClient.putRequest("k", ByteString.copyFromUtf8("old")));
         try (WatchCall call = WatchCall.open(fresh.api());
                 BusyWriter writer = new BusyWriter(4, i -> fresh.api().put("k", "new " + i));
-                ScheduledExecutorService clock = Executors.newSingleThreadScheduledExecutor()) {
+                ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor()) {
             var _ = call.created(WatchCall.key("k").setStartRevision(1));
-            var _ = clock.scheduleAtFixedRate(call::requestProgress, 0, 1, TimeUnit.MILLISECONDS);
-            long told = 1;
-            for (int bookmarks = 0; bookmarks < 100; ) {
+            var _ = scheduler.scheduleAtFixedRate(call::requestProgress, 0, 1, TimeUnit.MILLISECONDS);
+            long lastRevision = 1;
+            for (int notifications = 0; notifications < 100; ) {
                 WatchResponse response = call.next();
                 for (Event event : response.getEventsList()) {
-                    assertThat(event.getKv().getModRevision()).isEqualTo(++told);
+                    assertThat(event.getKv().getModRevision()).isEqualTo(++lastRevision);
                 }
                 if (response.getEventsCount() == 0) {
-                    assertThat(WireText.of(response)).isEqualTo("#-1 @" + told + " progress");
-                    bookmarks++;
+                    assertThat(WireText.of(response)).isEqualTo("#-1 @" + lastRevision + " progress");
+                    notifications++;
                 }
             }
-            assertThat(told).isGreaterThan(20_001);
+            assertThat(lastRevision).isGreaterThan(20_001);
             assertThat(writer.stop()).isPositive();
         }
     }

@@ -20,7 +20,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Which keys a watch is about, for every form of key and range end; the same live and from history. */
+/** Tests every combination of key and range end, both live and replayed from history. */
 @OnEveryServer
 class WatchRangeTest {
     private static final List<ByteString> KEYS = List.of(
@@ -34,8 +34,8 @@ class WatchRangeTest {
             bytes(0xff),
             bytes(0xff, 0xff));
 
-    /** Which of the keys each form selects, as their positions in the list. */
-    private static final Map<WatchCreateRequest.Builder, List<Integer>> FORMS = forms();
+    /** Maps each request to the indexes in {@link #KEYS} of the keys that it matches. */
+    private static final Map<WatchCreateRequest.Builder, List<Integer>> CASES = cases();
 
     @RegisterExtension
     final FreshServer fresh;
@@ -44,20 +44,20 @@ class WatchRangeTest {
         fresh = new FreshServer(kind);
     }
 
-    private static Map<WatchCreateRequest.Builder, List<Integer>> forms() {
-        Map<WatchCreateRequest.Builder, List<Integer>> forms = new LinkedHashMap<>();
-        forms.put(range(bytes('f', 'o'), bytes()), List.of(4));
-        forms.put(range(bytes('n', 'o'), bytes()), List.of());
-        forms.put(range(bytes('f', 'o'), bytes('f', 'p')), List.of(4, 5, 6));
-        forms.put(range(bytes('a'), bytes('b')), List.of(1, 2));
-        forms.put(range(bytes('a', 0), bytes('b', 0)), List.of(2, 3));
-        forms.put(range(bytes('f', 'o'), bytes(0)), List.of(4, 5, 6, 7, 8));
-        forms.put(range(bytes(0xff), bytes(0)), List.of(7, 8));
-        forms.put(range(bytes(0), bytes(0)), List.of(0, 1, 2, 3, 4, 5, 6, 7, 8));
-        forms.put(range(bytes(), bytes()), List.of(0));
-        forms.put(range(bytes(), bytes(0)), List.of(0, 1, 2, 3, 4, 5, 6, 7, 8));
-        forms.put(range(bytes(), bytes('b')), List.of(0, 1, 2));
-        return forms;
+    private static Map<WatchCreateRequest.Builder, List<Integer>> cases() {
+        Map<WatchCreateRequest.Builder, List<Integer>> cases = new LinkedHashMap<>();
+        cases.put(range(bytes('f', 'o'), bytes()), List.of(4));
+        cases.put(range(bytes('n', 'o'), bytes()), List.of());
+        cases.put(range(bytes('f', 'o'), bytes('f', 'p')), List.of(4, 5, 6));
+        cases.put(range(bytes('a'), bytes('b')), List.of(1, 2));
+        cases.put(range(bytes('a', 0), bytes('b', 0)), List.of(2, 3));
+        cases.put(range(bytes('f', 'o'), bytes(0)), List.of(4, 5, 6, 7, 8));
+        cases.put(range(bytes(0xff), bytes(0)), List.of(7, 8));
+        cases.put(range(bytes(0), bytes(0)), List.of(0, 1, 2, 3, 4, 5, 6, 7, 8));
+        cases.put(range(bytes(), bytes()), List.of(0));
+        cases.put(range(bytes(), bytes(0)), List.of(0, 1, 2, 3, 4, 5, 6, 7, 8));
+        cases.put(range(bytes(), bytes('b')), List.of(0, 1, 2));
+        return cases;
     }
 
     private static WatchCreateRequest.Builder range(ByteString key, ByteString end) {
@@ -73,20 +73,20 @@ class WatchRangeTest {
     }
 
     @Test
-    void live_events_follow_the_range() {
+    void live_events_match_the_range() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            FORMS.keySet().forEach(call::created);
+            CASES.keySet().forEach(call::created);
             putAll();
-            assertEventsByForm(call);
+            assertEventsPerWatch(call);
         }
     }
 
     @Test
-    void replayed_events_follow_the_range() {
+    void replayed_events_match_the_range() {
         putAll();
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            FORMS.keySet().forEach(form -> call.create(form.clone().setStartRevision(1)));
-            assertEventsByForm(call);
+            CASES.keySet().forEach(rangeCase -> call.create(rangeCase.clone().setStartRevision(1)));
+            assertEventsPerWatch(call);
         }
     }
 
@@ -96,26 +96,33 @@ class WatchRangeTest {
         }
     }
 
-    /** A last watch, on a key of its own, is waited for: what has not come by then is not on its way. */
-    private void assertEventsByForm(WatchCall call) {
-        int expected = FORMS.values().stream().mapToInt(List::size).sum();
+    /**
+     * Asserts the keys that each watch received. Waits for an event on a fence key, so that unexpected events have
+     * arrived too.
+     */
+    private void assertEventsPerWatch(WatchCall call) {
+        int expected = CASES.values().stream().mapToInt(List::size).sum();
         List<WatchResponse> responses = call.events(expected);
         call.create(WatchCall.key("fence"));
         long fence = fresh.api().put("fence", "");
         responses.addAll(call.until(response ->
                 response.getEventsCount() > 0 && response.getEvents(0).getKv().getModRevision() == fence));
         long id = 0;
-        for (var form : FORMS.entrySet()) {
+        for (var rangeCase : CASES.entrySet()) {
             long watchId = id++;
-            List<String> got = responses.stream()
+            List<String> actualKeys = responses.stream()
                     .filter(response -> response.getWatchId() == watchId)
                     .flatMap(response -> response.getEventsList().stream())
                     .filter(event -> event.getKv().getModRevision() != fence)
                     .map(event -> WireText.text(event.getKv().getKey()))
                     .toList();
-            List<String> wanted =
-                    form.getValue().stream().map(KEYS::get).map(WireText::text).toList();
-            assertThat(got).as("watch %d: %s", watchId, form.getKey()).isEqualTo(wanted);
+            List<String> expectedKeys = rangeCase.getValue().stream()
+                    .map(KEYS::get)
+                    .map(WireText::text)
+                    .toList();
+            assertThat(actualKeys)
+                    .as("watch %d: %s", watchId, rangeCase.getKey())
+                    .isEqualTo(expectedKeys);
         }
     }
 }

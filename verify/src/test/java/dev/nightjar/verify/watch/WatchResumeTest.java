@@ -24,7 +24,10 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A client that resumes at the header revision plus one, as APISIX does, and loses its connection after each response. */
+/**
+ * Tests a client that loses its connection after each response and resumes at the header revision plus one, as APISIX
+ * does.
+ */
 @OnEveryServer
 class WatchResumeTest {
     @RegisterExtension
@@ -36,14 +39,14 @@ class WatchResumeTest {
 
     @ParameterizedTest
     @ValueSource(ints = {900, 1500})
-    void gets_every_event_of_a_long_history(int events) {
+    void resuming_client_receives_every_event_of_a_long_history(int events) {
         assumeTrue(events <= 1000 || fresh.kind().isNightjar(), "etcd loses events beyond 1,000 revisions");
         assertGetsEveryPut(events, 1000, WatchCall.prefix("k/"));
     }
 
-    /** More than the 16 MiB at which a fragmented response ends. */
+    /** The history exceeds the 16 MiB limit of one fragmented response. */
     @Test
-    void gets_every_event_of_fragmented_responses() {
+    void resuming_client_receives_every_event_of_fragmented_responses() {
         assertGetsEveryPut(20, 1 << 20, WatchCall.prefix("k/").setFragment(true));
     }
 

@@ -26,10 +26,12 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Clients that stop reading: they may fall behind and may lose their watch to a compaction, but never a part of it. */
+/**
+ * Tests clients that stop reading. Their watches may fall behind or be canceled by a compaction, but never skip events.
+ */
 @OnEveryServer
 class WatchSlowReaderTest {
-    private static final String END = "k/end";
+    private static final String END_KEY = "k/end";
 
     @RegisterExtension
     final FreshServer fresh;
@@ -44,10 +46,10 @@ class WatchSlowReaderTest {
     }
 
     @Test
-    void a_reader_that_comes_back_gets_every_event_once() {
+    void reader_that_resumes_receives_every_event_once() {
         try (WatchCall call = WatchCall.openUnread(fresh.api())) {
             create(call, 30);
-            puts(600, 10_000);
+            putValues(600, 10_000);
             readAll(call);
         }
         fresh.kind().watchChecks().assertKept(List.of(log), history);
@@ -55,11 +57,11 @@ class WatchSlowReaderTest {
     }
 
     @Test
-    void reading_in_bursts_between_writes_repeats_nothing() {
+    void reading_in_bursts_between_writes_yields_no_duplicates() {
         try (WatchCall call = WatchCall.openUnread(fresh.api())) {
             create(call, 100);
             for (int burst = 0; burst < 5; burst++) {
-                puts(100, 1_000);
+                putValues(100, 1_000);
                 readSome(call, 500);
             }
             readAll(call);
@@ -69,11 +71,11 @@ class WatchSlowReaderTest {
     }
 
     @Test
-    void a_reader_overtaken_by_a_compaction_gets_an_unbroken_beginning_and_at_most_one_end() {
+    void reader_behind_a_compaction_gets_a_gapless_prefix_and_at_most_one_cancellation() {
         try (WatchCall call = WatchCall.openUnread(fresh.api())) {
             create(call, 20);
-            // More than a server may hold in memory of its recent history.
-            puts(2000, 32_000);
+            // Exceeds the server's in-memory cache of recent events.
+            putValues(2000, 32_000);
             long compacted = history.revision() - 10;
             fresh.api().compact(compacted);
             history.compacted(compacted);
@@ -81,20 +83,20 @@ class WatchSlowReaderTest {
         }
         fresh.kind().watchChecks().assertKept(List.of(log), history);
         assertThat(log.watches()).hasSize(20);
-        if (kind.isEtcd()) { // on Nightjar only who needs more than ten seconds for the rest
+        if (kind.isEtcd()) { // Nightjar cancels only watches that need more than ten seconds to catch up
             assertThat(log.watches()).anyMatch(WatchLog::isCanceled);
         }
     }
 
-    /** The whole is some gigabytes, so it is looked at as it comes. */
+    /** The responses total several gigabytes, so they are checked as they arrive instead of being recorded. */
     @Test
-    void a_hundred_unread_watches_overtaken_by_a_compaction_near_the_end_have_no_gap() {
+    void many_unread_watches_behind_a_compaction_have_no_gaps() {
         int watches = 100;
-        long[] told = new long[watches];
+        long[] lastRevisions = new long[watches];
         try (WatchCall call = WatchCall.openUnread(fresh.api())) {
             call.read(watches);
             for (int i = 0; i < watches; i++) {
-                told[i] = call.created(watch()).getHeader().getRevision();
+                lastRevisions[i] = call.created(watch()).getHeader().getRevision();
             }
             ByteString value = ByteString.copyFrom(new byte[2_000]);
             long last = fresh.api().hurry(5_000, i -> ApiClient.putRequest("k/" + i % 100, value));
@@ -104,14 +106,14 @@ class WatchSlowReaderTest {
                 WatchResponse response = call.next();
                 int id = (int) response.getWatchId();
                 for (Event event : response.getEventsList()) {
-                    assertThat(event.getKv().getModRevision()).isEqualTo(++told[id]);
+                    assertThat(event.getKv().getModRevision()).isEqualTo(++lastRevisions[id]);
                 }
                 if (response.getCanceled()) {
                     assertThat(response.getCompactRevision()).isEqualTo(last - 10);
-                    assertThat(told[id]).isLessThan(last - 11);
-                    told[id] = Long.MAX_VALUE - 1; // whatever comes now is wrong
+                    assertThat(lastRevisions[id]).isLessThan(last - 11);
+                    lastRevisions[id] = Long.MAX_VALUE - 1; // any further event fails the check above
                 }
-                open -= told[id] >= last ? 1 : 0;
+                open -= lastRevisions[id] >= last ? 1 : 0;
             }
             fresh.api().put("other", "");
             assertThat(call.nextWithin(Duration.ofMillis(300))).isEmpty();
@@ -119,10 +121,10 @@ class WatchSlowReaderTest {
     }
 
     @Test
-    void watches_of_a_reader_that_stopped_count_as_slow_until_it_has_caught_up() {
+    void watches_of_a_stalled_reader_count_as_slow_until_it_catches_up() {
         try (WatchCall call = WatchCall.openUnread(fresh.api())) {
             create(call, 10);
-            puts(300, 10_000);
+            putValues(300, 10_000);
             awaitSlowWatchers(10);
             readAll(call);
             awaitSlowWatchers(0);
@@ -137,15 +139,15 @@ class WatchSlowReaderTest {
     }
 
     @Test
-    void an_event_that_had_to_wait_arrives_though_a_compaction_has_passed_it() {
-        puts(1, 10);
+    void pending_event_is_delivered_after_its_revision_is_compacted() {
+        putValues(1, 10);
         try (WatchCall call = WatchCall.openUnread(fresh.api())) {
             create(call, 1);
-            puts(400, 20_000);
+            putValues(400, 20_000);
             long deleted = history.revision() + 1;
             var _ = fresh.api().delete("k/0");
             history.apply(deleted, Operation.delete("k/0"));
-            puts(1, 10);
+            putValues(1, 10);
             fresh.api().compact(history.revision());
             history.compacted(history.revision());
             readAll(call);
@@ -153,25 +155,25 @@ class WatchSlowReaderTest {
         fresh.kind().watchChecks().assertKept(List.of(log), history);
         assertThat(log.watches().getFirst().events())
                 .filteredOn(event -> event.getType() == Event.EventType.DELETE)
-                // etcd leaves out a previous value that is below the compacted revision when the event is sent, and a
-                // follower may end the watch instead.
+                // etcd omits a previous value that is compacted when the event is sent, and an etcd follower may cancel
+                // the watch instead.
                 .hasSizeBetween(kind == ServerKind.ETCD_CLUSTER ? 0 : 1, 1)
                 .allMatch(event -> kind.isEtcd() || event.getPrevKv().getValue().size() == 20_000);
     }
 
     @Test
-    void other_streams_do_not_wait_for_a_reader_that_stopped() {
-        try (WatchCall stopped = WatchCall.openUnread(fresh.api());
+    void stalled_reader_does_not_block_other_streams() {
+        try (WatchCall stalled = WatchCall.openUnread(fresh.api());
                 WatchCall call = WatchCall.open(fresh.api())) {
             for (int i = 0; i < 10; i++) {
-                stopped.create(WatchCall.prefix("k/"));
+                stalled.create(WatchCall.prefix("k/"));
             }
             var watch = watch();
             log.asked(watch.build());
             call.create(watch);
             log.accept(call.next());
             for (int i = 0; i < 300; i++) {
-                puts(1, 10_000);
+                putValues(1, 10_000);
                 log.accept(call.next());
             }
         }
@@ -179,7 +181,7 @@ class WatchSlowReaderTest {
         assertThat(log.watches().getFirst().events()).hasSize(300);
     }
 
-    /** Creates watches, reading only their answers. */
+    /** Creates watches and reads only their created responses. */
     private void create(WatchCall call, int count) {
         for (int i = 0; i < count; i++) {
             var watch = watch();
@@ -194,7 +196,7 @@ class WatchSlowReaderTest {
         return WatchCall.prefix("k/").setPrevKv(true);
     }
 
-    private void puts(int count, int size) {
+    private void putValues(int count, int size) {
         for (int i = 0; i < count; i++) {
             ByteString key = ByteString.copyFromUtf8("k/" + i % 5);
             byte[] bytes = new byte[size];
@@ -204,7 +206,7 @@ class WatchSlowReaderTest {
         }
     }
 
-    /** Reads so many responses, or fewer if events come in larger batches. */
+    /** Reads up to {@code count} responses. There may be fewer if events are batched. */
     private void readSome(WatchCall call, int count) {
         call.read(count);
         for (int i = 0; i < count; i++) {
@@ -216,10 +218,10 @@ class WatchSlowReaderTest {
         }
     }
 
-    /** Writes a last key and reads until every watch has seen it or has ended. */
+    /** Writes a final key and reads until every watch has received it or is canceled. */
     private void readAll(WatchCall call) {
-        long end = fresh.api().put(END, "");
-        history.apply(end, Operation.put(END, ""));
+        long end = fresh.api().put(END_KEY, "");
+        history.apply(end, Operation.put(END_KEY, ""));
         call.read(Integer.MAX_VALUE);
         while (!log.watches().stream().allMatch(watch -> watch.isCanceled() || watch.lastKnownRevision() == end)) {
             WatchResponse response = call.next();

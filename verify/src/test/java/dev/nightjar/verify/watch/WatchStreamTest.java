@@ -27,7 +27,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** How a whole stream lives and ends. */
+/** Tests the lifecycle of a watch stream. */
 @OnEveryServer(Members.ONE_AND_THREE)
 class WatchStreamTest {
     @RegisterExtension
@@ -38,7 +38,7 @@ class WatchStreamTest {
     }
 
     @Test
-    void events_go_on_after_the_client_has_said_that_it_will_ask_no_more() {
+    void events_continue_after_the_client_half_closes() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("foo"));
             call.halfClose();
@@ -50,7 +50,7 @@ class WatchStreamTest {
     }
 
     @Test
-    void nothing_is_said_to_a_client_that_has_not_asked() {
+    void nothing_is_sent_before_the_first_request() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             fresh.api().put("foo", "a");
             assertThat(call.nextWithin(Duration.ofMillis(300))).isEmpty();
@@ -58,12 +58,12 @@ class WatchStreamTest {
         }
     }
 
-    /** So a client that waits for headers before it asks would wait for ever, with etcd as well. */
+    /** As with etcd, a client that waits for the headers before sending a request blocks forever. */
     @Test
-    void the_headers_of_the_answer_come_with_the_first_response() {
+    void response_headers_are_sent_with_the_first_response() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             Await.until(
-                    "the server knows of the stream",
+                    "the stream is registered",
                     Duration.ofSeconds(60),
                     () -> ServerHttp.metric(fresh.server(), "etcd_debugging_mvcc_watch_stream_total") == 1);
             assertThat(call.nextWithin(Duration.ofMillis(300))).isEmpty();
@@ -74,21 +74,22 @@ class WatchStreamTest {
     }
 
     @Test
-    void a_deadline_ends_the_stream_and_its_watches() throws Exception {
+    void deadline_closes_the_stream_and_removes_its_watches() throws Exception {
         try (ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
-                Context.CancellableContext limited = Context.current().withDeadlineAfter(2, TimeUnit.SECONDS, timer)) {
-            WatchCall call = limited.call(() -> WatchCall.open(fresh.api()));
+                Context.CancellableContext withDeadline =
+                        Context.current().withDeadlineAfter(2, TimeUnit.SECONDS, timer)) {
+            WatchCall call = withDeadline.call(() -> WatchCall.open(fresh.api()));
             var _ = call.created(WatchCall.key("foo"));
             assertThat(call.end().getCode()).isEqualTo(Status.Code.DEADLINE_EXCEEDED);
             Await.until(
-                    "the watch is gone",
+                    "the watch is removed",
                     Duration.ofSeconds(60),
                     () -> ServerHttp.metric(fresh.server(), "etcd_debugging_mvcc_watcher_total") == 0);
         }
     }
 
     @Test
-    void a_stream_that_asks_for_a_leader_works_while_there_is_one() {
+    void require_leader_stream_works_while_there_is_a_leader() {
         Metadata metadata = new Metadata();
         metadata.put(Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER), "true");
         try (WatchCall call = WatchCall.open(fresh.api(), metadata)) {
@@ -97,7 +98,7 @@ class WatchStreamTest {
     }
 
     @Test
-    void a_request_over_the_size_limit_ends_the_stream_and_no_other() {
+    void oversized_request_closes_only_its_own_stream() {
         try (WatchCall call = WatchCall.open(fresh.api());
                 WatchCall other = WatchCall.open(fresh.api())) {
             var _ = other.created(WatchCall.key("foo"));
@@ -109,7 +110,7 @@ class WatchStreamTest {
     }
 
     @Test
-    void a_server_that_stops_leaves_the_client_to_try_elsewhere() {
+    void server_shutdown_closes_the_stream_with_unavailable() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("foo"));
             var _ = fresh.server().terminate();
@@ -118,7 +119,7 @@ class WatchStreamTest {
     }
 
     @Test
-    void a_watch_goes_on_from_its_last_revision_after_a_restart() {
+    void watch_resumes_from_its_last_revision_after_a_restart() {
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.created(WatchCall.key("foo"));
             fresh.api().put("foo", "a");
@@ -127,11 +128,11 @@ class WatchStreamTest {
         fresh.api().put("foo", "b");
         fresh.server().kill();
         fresh.server().start();
-        try (ApiClient again = new ApiClient(fresh.server().endpoint());
-                WatchCall call = WatchCall.open(again)) {
+        try (ApiClient reconnected = new ApiClient(fresh.server().endpoint());
+                WatchCall call = WatchCall.open(reconnected)) {
             var _ = call.created(WatchCall.key("foo").setStartRevision(3));
             assertThat(WireText.of(call.next())).isEqualTo("#0 @3 PUT foo=b c2 m3 v2");
-            again.put("foo", "c");
+            reconnected.put("foo", "c");
             assertThat(WireText.of(call.next())).isEqualTo("#0 @4 PUT foo=c c2 m4 v3");
         }
     }

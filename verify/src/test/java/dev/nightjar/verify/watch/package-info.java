@@ -3,8 +3,8 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * Watch scenarios over one raw stream: creation, history, ends, ids, progress, fragments, slow readers. Every class
- * runs its scenarios on every selected kind of server, each on a fresh store.
+ * Tests of the Watch API over raw gRPC streams: creation, history, cancellation, IDs, progress, fragments and slow
+ * readers. Each test runs against a new server of every selected kind. Start with {@code WatchCreateTest}.
  */
 @NullMarked
 package dev.nightjar.verify.watch;

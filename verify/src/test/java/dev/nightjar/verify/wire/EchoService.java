@@ -20,13 +20,13 @@ import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** The service that the foreign clients call; {@code verify/clients/README.md} says what its methods do. */
+/** The service that the external clients call. Its methods are specified in {@code verify/clients/README.md}. */
 final class EchoService {
 
     private static final String NAME = "nightjar.test.Echo";
 
-    /** Most bytes that waited for a reader of Repeat, at any time. */
-    final AtomicLong mostQueuedBytes = new AtomicLong();
+    /** Peak number of outbound bytes queued on a Repeat call. */
+    final AtomicLong peakQueuedBytes = new AtomicLong();
 
     private final AtomicInteger cancels = new AtomicInteger();
 
@@ -51,11 +51,11 @@ final class EchoService {
         return text.getBytes(StandardCharsets.UTF_8);
     }
 
-    private static void end(RawCall call, Status status) {
+    private static void finish(RawCall call, Status status) {
         call.finish(status, new Metadata());
     }
 
-    private abstract static class Quiet implements RawCall.Listener {
+    private abstract static class ListenerAdapter implements RawCall.Listener {
         @Override
         public void onMessage(ByteBuf message) {}
 
@@ -67,17 +67,17 @@ final class EchoService {
     }
 
     private RawCall.Listener unary(RawCall call, Http2Headers headers) {
-        return new Quiet() {
+        return new ListenerAdapter() {
             @Override
             public void onMessage(ByteBuf message) {
                 send(call, ByteBufUtil.getBytes(message));
-                end(call, Status.OK);
+                finish(call, Status.OK);
             }
         };
     }
 
     private RawCall.Listener collect(RawCall call, Http2Headers headers) {
-        return new Quiet() {
+        return new ListenerAdapter() {
             private int count;
             private long bytes;
 
@@ -90,13 +90,13 @@ final class EchoService {
             @Override
             public void onHalfClose() {
                 send(call, utf8(count + " " + bytes));
-                end(call, Status.OK);
+                finish(call, Status.OK);
             }
         };
     }
 
     private RawCall.Listener repeat(RawCall call, Http2Headers headers) {
-        return new Quiet() {
+        return new ListenerAdapter() {
             private int next;
             private int count;
             private int size;
@@ -114,17 +114,17 @@ final class EchoService {
                 while (next < count && call.isWritable()) {
                     send(call, Arrays.copyOf(utf8(next + " "), size));
                     next++;
-                    mostQueuedBytes.accumulateAndGet(call.queuedBytes(), Math::max);
+                    peakQueuedBytes.accumulateAndGet(call.queuedBytes(), Math::max);
                 }
                 if (next == count) {
-                    end(call, Status.OK);
+                    finish(call, Status.OK);
                 }
             }
         };
     }
 
     private RawCall.Listener bidi(RawCall call, Http2Headers headers) {
-        return new Quiet() {
+        return new ListenerAdapter() {
             @Override
             public void onMessage(ByteBuf message) {
                 send(call, ByteBufUtil.getBytes(message));
@@ -132,14 +132,14 @@ final class EchoService {
 
             @Override
             public void onHalfClose() {
-                end(call, Status.OK);
+                finish(call, Status.OK);
             }
         };
     }
 
     private RawCall.Listener linger(RawCall call, Http2Headers headers) {
-        return new Quiet() {
-            private int after;
+        return new ListenerAdapter() {
+            private int sentAfterHalfClose;
 
             @Override
             public void onMessage(ByteBuf message) {
@@ -148,34 +148,34 @@ final class EchoService {
 
             @Override
             public void onHalfClose() {
-                call.loop().execute(this::more);
+                call.loop().execute(this::sendNext);
             }
 
-            private void more() {
-                after++;
-                if (after > 3) {
-                    end(call, Status.OK);
+            private void sendNext() {
+                sentAfterHalfClose++;
+                if (sentAfterHalfClose > 3) {
+                    finish(call, Status.OK);
                 } else {
-                    send(call, utf8("after " + after));
-                    call.loop().execute(this::more);
+                    send(call, utf8("after " + sentAfterHalfClose));
+                    call.loop().execute(this::sendNext);
                 }
             }
         };
     }
 
     private RawCall.Listener fail(RawCall call, Http2Headers headers) {
-        return new Quiet() {
+        return new ListenerAdapter() {
             @Override
             public void onMessage(ByteBuf message) {
                 String[] words = message.toString(StandardCharsets.UTF_8).split(" ", 2);
-                end(call, Status.fromCodeValue(Integer.parseInt(words[0])).withDescription(words[1]));
+                finish(call, Status.fromCodeValue(Integer.parseInt(words[0])).withDescription(words[1]));
             }
         };
     }
 
     private RawCall.Listener hang(RawCall call, Http2Headers headers) {
         send(call, utf8("begun"));
-        return new Quiet() {
+        return new ListenerAdapter() {
             @Override
             public void onCancel(Status status) {
                 cancels.incrementAndGet();
@@ -184,16 +184,16 @@ final class EchoService {
     }
 
     private RawCall.Listener cancels(RawCall call, Http2Headers headers) {
-        return new Quiet() {
+        return new ListenerAdapter() {
             @Override
             public void onMessage(ByteBuf message) {
                 send(call, utf8(Integer.toString(cancels.get())));
-                end(call, Status.OK);
+                finish(call, Status.OK);
             }
         };
     }
 
-    /** Metadata is the adaptor's part, so this method is served the generated way. */
+    /** Returns the Metadata method as a grpc-java service, because metadata is handled by the grpc-java adapter. */
     private static ServerServiceDefinition metadata() {
         MethodDescriptor<byte[], byte[]> method = MethodDescriptor.<byte[], byte[]>newBuilder()
                 .setType(MethodDescriptor.MethodType.UNARY)
@@ -203,20 +203,20 @@ final class EchoService {
                 .build();
         return ServerServiceDefinition.builder(NAME)
                 .addMethod(method, (call, headers) -> {
-                    call.sendHeaders(echoed(headers));
+                    call.sendHeaders(echoHeaders(headers));
                     call.request(1);
                     return new ServerCall.Listener<>() {
                         @Override
                         public void onMessage(byte[] message) {
                             call.sendMessage(message);
-                            call.close(Status.OK, echoed(headers));
+                            call.close(Status.OK, echoHeaders(headers));
                         }
                     };
                 })
                 .build();
     }
 
-    private static Metadata echoed(Metadata headers) {
+    private static Metadata echoHeaders(Metadata headers) {
         var echo = new Metadata();
         copy(headers, echo, Metadata.Key.of("x-echo", Metadata.ASCII_STRING_MARSHALLER));
         copy(headers, echo, Metadata.Key.of("x-echo-bin", Metadata.BINARY_BYTE_MARSHALLER));

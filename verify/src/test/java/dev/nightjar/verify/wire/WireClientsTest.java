@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The same cases with three gRPC libraries that share no code with one another or with us. */
+/** Runs the same interoperability cases with three independent gRPC implementations. */
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
 class WireClientsTest {
 
@@ -43,34 +43,34 @@ class WireClientsTest {
             "killed-client");
 
     @Test
-    void grpcGo() throws Exception {
-        assertAllCasesAreOk(ForeignClient.GO);
+    void grpc_go_passes_all_cases() throws Exception {
+        assertAllCasesPass(ExternalClient.GO);
     }
 
     @Test
-    void grpcJs() throws Exception {
-        assertAllCasesAreOk(ForeignClient.NODE);
+    void grpc_js_passes_all_cases() throws Exception {
+        assertAllCasesPass(ExternalClient.NODE);
     }
 
     @Test
-    void grpcPython() throws Exception {
-        assertAllCasesAreOk(ForeignClient.PYTHON);
+    void grpc_python_passes_all_cases() throws Exception {
+        assertAllCasesPass(ExternalClient.PYTHON);
     }
 
-    private static void assertAllCasesAreOk(ForeignClient client) throws Exception {
+    private static void assertAllCasesPass(ExternalClient client) throws Exception {
         var echo = new EchoService();
-        try (var loops = EventLoops.create(2)) {
-            WireServer server = echo.addTo(WireServer.builder(loops))
+        try (var eventLoops = EventLoops.create(2)) {
+            WireServer server = echo.addTo(WireServer.builder(eventLoops))
                     .listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
                     .limits(limits())
                     .start();
             int port = ((InetSocketAddress) server.addresses().getFirst()).getPort();
-            List<String> printed = client.run("127.0.0.1:" + port);
+            List<String> output = client.run("127.0.0.1:" + port);
             server.shutdown(Duration.ZERO).get(60, TimeUnit.SECONDS);
-            assertThat(printed).containsExactlyElementsOf(expected().toList());
+            assertThat(output).containsExactlyElementsOf(expected().toList());
         }
-        assertThat(echo.mostQueuedBytes.get())
-                .as("bytes that waited for the slow reader: its queue and one message")
+        assertThat(echo.peakQueuedBytes.get())
+                .as("peak bytes queued for the slow reader, bounded by the queue limit plus one message")
                 .isPositive()
                 .isLessThan(WireLimits.defaults().streamQueueBytes() + 20_000L);
     }

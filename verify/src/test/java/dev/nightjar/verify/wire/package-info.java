@@ -2,6 +2,9 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** The port against gRPC clients that others wrote; the programs are in {@code verify/clients}. */
+/**
+ * Interoperability tests of the gRPC transport with third-party clients, whose sources are in {@code verify/clients}.
+ * Start with {@code WireClientsTest}.
+ */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.verify.wire;

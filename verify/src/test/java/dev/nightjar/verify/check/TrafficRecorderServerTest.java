@@ -18,26 +18,26 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 @OnEveryServer
 @Tag("full")
-class TapeOfServerTest {
+class TrafficRecorderServerTest {
     @RegisterExtension
     final FreshServer fresh;
 
-    TapeOfServerTest(ServerKind kind) {
+    TrafficRecorderServerTest(ServerKind kind) {
         fresh = new FreshServer(kind);
     }
 
     @Test
     void all_clients_of_a_server_are_recorded() {
-        Tape tape = Tape.begin(fresh.server().endpoint());
+        Tape recorder = Tape.begin(fresh.server().endpoint());
         try (Relay relay = new Relay(fresh.server());
-                ApiClient watching = new ApiClient(relay.endpoint());
-                ApiClient writing = new ApiClient(fresh.server().endpoint());
-                WatchCall call = WatchCall.open(watching)) {
+                ApiClient watchClient = new ApiClient(relay.endpoint());
+                ApiClient writeClient = new ApiClient(fresh.server().endpoint());
+                WatchCall call = WatchCall.open(watchClient)) {
             var _ = call.created(WatchCall.key("k"));
-            writing.put("k", "v");
+            writeClient.put("k", "v");
             assertThat(call.next().getEventsCount()).isEqualTo(1);
         }
-        tape.end();
-        assertThat(tape.check(WatchChecks.ALL)).isEqualTo(new Tape.Held(1, 2));
+        recorder.end();
+        assertThat(recorder.check(WatchChecks.ALL)).isEqualTo(new Tape.Summary(1, 2));
     }
 }

@@ -23,28 +23,28 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
- * A client program in another language: built once for each state of its files, in a folder under {@code target}, then
- * run. Used by one thread.
+ * A gRPC client program in another language. It is built under {@code target}, and the build is cached by a hash of its
+ * sources. Not thread-safe.
  *
- * @param folder its name under {@code verify/clients}
- * @param tool the program that must be on the path to build and run it
- * @param buildCommands commands that build it, run in the built folder, one after the other
- * @param runCommand the command that runs it, there
+ * @param directoryName its directory under {@code verify/clients}
+ * @param tool the executable that must be on the PATH to build and run it
+ * @param buildCommands the commands that build it, run in order in the build directory
+ * @param runCommand the command that runs it in the build directory
  */
-record ForeignClient(String folder, String tool, List<List<String>> buildCommands, List<String> runCommand) {
+record ExternalClient(String directoryName, String tool, List<List<String>> buildCommands, List<String> runCommand) {
 
-    /** A first build downloads and compiles; on a busy machine that takes minutes. */
+    /** The first build downloads and compiles dependencies, which can take minutes on a busy machine. */
     private static final Duration BUILD_TIMEOUT = Duration.ofMinutes(8);
 
     private static final Duration RUN_TIMEOUT = Duration.ofMinutes(3);
 
-    static final ForeignClient GO = new ForeignClient(
+    static final ExternalClient GO = new ExternalClient(
             "wire-go", "go", List.of(List.of("go", "build", "-o", "client", ".")), List.of("./client"));
 
-    static final ForeignClient NODE = new ForeignClient(
+    static final ExternalClient NODE = new ExternalClient(
             "wire-node", "npm", List.of(List.of("npm", "ci", "--ignore-scripts")), List.of("node", "main.mjs"));
 
-    static final ForeignClient PYTHON = new ForeignClient(
+    static final ExternalClient PYTHON = new ExternalClient(
             "wire-python",
             "python3",
             List.of(
@@ -54,40 +54,41 @@ record ForeignClient(String folder, String tool, List<List<String>> buildCommand
 
     /** Runs the program and returns the lines it printed. */
     List<String> run(String target) throws IOException, InterruptedException {
-        Path built = build();
+        Path buildDirectory = build();
         List<String> command = new ArrayList<>(runCommand);
         command.add(target);
-        return execute(built, command, RUN_TIMEOUT).lines();
+        return execute(buildDirectory, command, RUN_TIMEOUT).lines();
     }
 
     private Path build() throws IOException, InterruptedException {
         if (!isOnPath(tool)) {
-            fail(
-                    "The gRPC client %s needs the program \"%s\", which is not on this machine's path: install it.",
-                    folder, tool);
+            fail("The gRPC client %s requires \"%s\", which was not found on the PATH.", directoryName, tool);
         }
-        Path source = Path.of("clients", folder);
+        Path source = Path.of("clients", directoryName);
         List<Path> files;
         try (Stream<Path> all = Files.list(source)) {
             files = all.filter(Files::isRegularFile).sorted().toList();
         }
-        Path built = Path.of("target", "clients", folder + "-" + digest(files)).toAbsolutePath();
-        Path done = built.resolve("built");
-        if (Files.exists(done)) {
-            return built;
+        Path buildDirectory = Path.of("target", "clients", directoryName + "-" + digest(files))
+                .toAbsolutePath();
+        Path marker = buildDirectory.resolve("built");
+        if (Files.exists(marker)) {
+            return buildDirectory;
         }
-        Files.createDirectories(built);
+        Files.createDirectories(buildDirectory);
         for (Path file : files) {
-            Files.copy(file, built.resolve(file.getFileName()), StandardCopyOption.REPLACE_EXISTING);
+            Files.copy(file, buildDirectory.resolve(file.getFileName()), StandardCopyOption.REPLACE_EXISTING);
         }
         for (List<String> command : buildCommands) {
-            Output output = execute(built, command, BUILD_TIMEOUT);
+            Output output = execute(buildDirectory, command, BUILD_TIMEOUT);
             assertThat(output.exitCode())
-                    .as("%s in %s printed%n%s", command, built, String.join("\n", output.lines()))
+                    .as(
+                            "exit code of %s in %s; output:%n%s",
+                            command, buildDirectory, String.join("\n", output.lines()))
                     .isZero();
         }
-        Files.createFile(done);
-        return built;
+        Files.createFile(marker);
+        return buildDirectory;
     }
 
     private record Output(int exitCode, List<String> lines) {}
@@ -100,14 +101,14 @@ record ForeignClient(String folder, String tool, List<List<String>> buildCommand
                 .redirectErrorStream(true)
                 .redirectOutput(log.toFile())
                 .start();
-        boolean ended = process.waitFor(timeout.toSeconds(), TimeUnit.SECONDS);
-        if (!ended) {
+        boolean exited = process.waitFor(timeout.toSeconds(), TimeUnit.SECONDS);
+        if (!exited) {
             process.destroyForcibly().waitFor();
         }
         List<String> lines = Files.readAllLines(log, StandardCharsets.UTF_8);
         Files.delete(log);
-        assertThat(ended)
-                .as("%s ended within %s; it printed %s", command, timeout, lines)
+        assertThat(exited)
+                .as("%s exits within %s; output: %s", command, timeout, lines)
                 .isTrue();
         return new Output(process.exitValue(), lines);
     }
@@ -116,7 +117,7 @@ record ForeignClient(String folder, String tool, List<List<String>> buildCommand
         String path = System.getenv("PATH");
         return path != null
                 && Stream.of(path.split(File.pathSeparator, -1))
-                        .map(folder -> Path.of(folder, program))
+                        .map(entry -> Path.of(entry, program))
                         .anyMatch(Files::isExecutable);
     }
 

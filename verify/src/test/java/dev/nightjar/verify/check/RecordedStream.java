@@ -9,35 +9,35 @@ import dev.nightjar.api.etcdserverpb.WatchResponse;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The messages of one watch call on a tape, in order; any thread. */
-final class TapedStream implements Tape.Ear {
-    private final Tape tape;
+/** The recorded requests and responses of one watch stream, in order. Thread-safe. */
+final class RecordedStream implements Tape.MessageListener {
+    private final Tape recorder;
     private final List<Object> messages = new ArrayList<>();
-    private boolean cut;
+    private boolean truncated;
 
-    TapedStream(Tape tape) {
-        this.tape = tape;
+    RecordedStream(Tape recorder) {
+        this.recorder = recorder;
     }
 
     @Override
-    public void sent(Object message) {
+    public void onRequest(Object message) {
         add(message, 0);
     }
 
     @Override
-    public void got(Object message) {
+    public void onResponse(Object message) {
         add(message, message instanceof WatchResponse response ? response.getEventsCount() : 0);
     }
 
     private synchronized void add(Object message, int events) {
-        cut |= !tape.takeRoom(events);
-        if (!cut) {
+        truncated |= !recorder.tryReserve(events);
+        if (!truncated) {
             messages.add(message);
         }
     }
 
-    /** What was said before the first response that tells of a later revision. */
-    synchronized StreamLog upTo(long revision) {
+    /** Replays the messages that precede the first response beyond {@code revision}. */
+    synchronized StreamLog replayUpTo(long revision) {
         StreamLog log = new StreamLog();
         for (Object message : messages) {
             if (message instanceof WatchRequest request) {
@@ -56,7 +56,7 @@ final class TapedStream implements Tape.Ear {
         return log;
     }
 
-    /** An answer to a cancel tells of nothing, whatever its header says. */
+    /** Returns the highest revision that a response covers. A cancel response covers none, regardless of its header. */
     private static long lastRevision(WatchResponse response) {
         int events = response.getEventsCount();
         if (events > 0) {

@@ -16,28 +16,28 @@ import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import org.junit.jupiter.api.Test;
 
-class TapeTest {
+class TrafficRecorderTest {
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
 
-    private final Tape tape = Tape.begin("nowhere");
-    private final TapedStream stream = tape.stream();
+    private final Tape recorder = Tape.begin("nowhere");
+    private final RecordedStream stream = recorder.newStream();
 
     private void put(long revision) {
-        tape.written(
+        recorder.onUnaryCall(
                 PutRequest.newBuilder().setKey(KEY).build(),
                 PutResponse.newBuilder().setHeader(header(revision)).build());
     }
 
     private void watch() {
-        stream.sent(WatchRequest.newBuilder()
+        stream.onRequest(WatchRequest.newBuilder()
                 .setCreateRequest(WatchCreateRequest.newBuilder().setKey(KEY))
                 .build());
-        stream.got(
+        stream.onResponse(
                 WatchResponse.newBuilder().setHeader(header(1)).setCreated(true).build());
     }
 
     private void progress(long revision) {
-        stream.got(WatchResponse.newBuilder().setHeader(header(revision)).build());
+        stream.onResponse(WatchResponse.newBuilder().setHeader(header(revision)).build());
     }
 
     private static ResponseHeader header(long revision) {
@@ -45,27 +45,27 @@ class TapeTest {
     }
 
     @Test
-    void a_watch_that_was_not_told_of_a_write_is_found() {
+    void missed_event_is_detected() {
         watch();
         put(2);
         progress(2);
-        assertThatThrownBy(() -> tape.check(WatchChecks.ALL))
+        assertThatThrownBy(() -> recorder.check(WatchChecks.ALL))
                 .isInstanceOf(AssertionError.class)
                 .hasMessageContaining("missing at the end");
     }
 
     @Test
-    void what_was_told_after_a_write_that_nobody_knows_is_not_judged() {
+    void responses_after_a_gap_in_the_history_are_not_checked() {
         watch();
         put(3);
         progress(3);
-        assertThatCode(() -> tape.check(WatchChecks.ALL)).doesNotThrowAnyException();
+        assertThatCode(() -> recorder.check(WatchChecks.ALL)).doesNotThrowAnyException();
     }
 
     @Test
-    void one_revision_belongs_to_one_write() {
+    void two_writes_with_the_same_revision_are_detected() {
         put(2);
         put(2);
-        assertThatThrownBy(() -> tape.check(WatchChecks.ALL)).isInstanceOf(AssertionError.class);
+        assertThatThrownBy(() -> recorder.check(WatchChecks.ALL)).isInstanceOf(AssertionError.class);
     }
 }

@@ -28,22 +28,22 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * Whatever a process prints is a line of its log, also on a terminal, where programs like to be colourful: tools read
- * it line by line.
+ * Verifies that all process output consists of JSON log lines, so that tools can parse it. The servers run on a
+ * terminal, where loggers often switch to colored output.
  */
 @OnEveryServer(Members.ONE)
-class PurityTest {
-    private static final String TIME = "\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d\\.\\d{6}(Z|[+-]\\d{4})";
+class JsonLogFormatTest {
+    private static final String TIMESTAMP_PATTERN = "\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d\\.\\d{6}(Z|[+-]\\d{4})";
 
     private final ServerKind kind;
     private Path directory;
 
-    PurityTest(ServerKind kind) {
+    JsonLogFormatTest(ServerKind kind) {
         this.kind = kind;
     }
 
     @BeforeEach
-    void makeDirectory() throws IOException {
+    void createDirectory() throws IOException {
         directory = FreshServer.newDirectory();
     }
 
@@ -52,17 +52,17 @@ class PurityTest {
         FreshServer.deleteTree(directory);
     }
 
-    private static void assertPure(List<String> lines) {
+    private static void assertJsonLogLines(List<String> lines) {
         assertThat(lines).isNotEmpty().allSatisfy(text -> {
             JsonObject line = LogLine.parse(text);
             assertThat(LogLine.text(line, "level")).isIn("debug", "info", "warn", "error", "fatal");
-            assertThat(LogLine.text(line, "ts")).matches(TIME);
+            assertThat(LogLine.text(line, "ts")).matches(TIMESTAMP_PATTERN);
             assertThat(LogLine.text(line, "caller")).matches(".+:\\d+");
             assertThat(LogLine.text(line, "msg")).isNotEmpty();
         });
     }
 
-    private static void sendNonsense(ServerUnderTest server, String bytes) throws IOException {
+    private static void sendMalformed(ServerUnderTest server, String bytes) throws IOException {
         try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), server.clientPort())) {
             socket.getOutputStream().write(bytes.getBytes(StandardCharsets.ISO_8859_1));
             socket.shutdownOutput();
@@ -71,7 +71,7 @@ class PurityTest {
     }
 
     @Test
-    void a_whole_life_at_level_debug_is_lines_of_json_without_errors() throws IOException {
+    void debug_output_from_start_to_shutdown_is_json_without_errors() throws IOException {
         try (ServerUnderTest server = kind.on(directory, List.of("--log-level=debug", "--bcrypt-cost=4"))) {
             server.startOnTerminal();
             try (ApiClient api = new ApiClient(server.endpoint())) {
@@ -80,13 +80,13 @@ class PurityTest {
                 var _ = api.grant(1);
                 var _ = ServerHttp.get(server, "/health");
                 var _ = ServerHttp.get(server, "/none");
-                sendNonsense(server, "\u0016\u0003\u0001\u0000\u0005hello");
-                sendNonsense(server, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\nnonsense");
-                sendNonsense(server, "GET / HTTP/9\r\n\r\n");
+                sendMalformed(server, "\u0016\u0003\u0001\u0000\u0005hello");
+                sendMalformed(server, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\nnonsense");
+                sendMalformed(server, "GET / HTTP/9\r\n\r\n");
                 var _ = Accounts.enable(api).put("a", "3");
             }
             var _ = server.terminate();
-            assertPure(server.output().lines());
+            assertJsonLogLines(server.output().lines());
             assertThat(server.output().lines())
                     .filteredOn(line -> line.startsWith("{\"level\":\"error\"") || line.contains("\"fatal\""))
                     .allMatch(line -> line.contains("setting up serving from embedded etcd failed."));
@@ -94,24 +94,24 @@ class PurityTest {
     }
 
     @Test
-    void a_start_that_fails_is_told_in_lines_of_json() {
+    void startup_failure_is_logged_as_json() {
         try (ServerUnderTest first = kind.on(directory.resolve("first"), List.of());
                 ServerUnderTest second = kind.on(directory.resolve("second"), List.of())) {
             first.start();
             second.collideWith(first, Collision.CLIENT_PORT);
             second.launchOnTerminal();
             assertThat(second.awaitExit(Duration.ofMinutes(1))).isNotZero();
-            assertPure(second.output().lines());
+            assertJsonLogLines(second.output().lines());
             assertThat(second.output().lines()).anyMatch(line -> line.contains("address already in use"));
         }
     }
 
     @Test
-    void a_log_that_cannot_be_opened_is_told_in_a_line_of_json() {
+    void failure_to_open_the_log_output_is_logged_as_json() {
         try (ServerUnderTest server = kind.on(directory, List.of("--log-outputs=/none/such"))) {
             server.launchOnTerminal();
             assertThat(server.awaitExit(Duration.ofMinutes(1))).isEqualTo(1);
-            assertPure(server.output().lines());
+            assertJsonLogLines(server.output().lines());
             assertThat(server.output().lines()).anyMatch(line -> line.contains("open sink \\\"/none/such\\\""));
         }
     }
