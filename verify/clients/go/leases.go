@@ -18,7 +18,7 @@ func lease(ctx context.Context) error {
 	if _, err := client.Put(ctx, "lease/a", "1", clientv3.WithLease(granted.ID)); err != nil {
 		return err
 	}
-	left, err := client.TimeToLive(ctx, granted.ID, clientv3.WithAttachedKeys())
+	ttl, err := client.TimeToLive(ctx, granted.ID, clientv3.WithAttachedKeys())
 	if err != nil {
 		return err
 	}
@@ -29,40 +29,40 @@ func lease(ctx context.Context) error {
 	if _, err := client.Revoke(ctx, granted.ID); err != nil {
 		return err
 	}
-	gone, err := client.Get(ctx, "lease/a")
+	afterRevoke, err := client.Get(ctx, "lease/a")
 	if err != nil {
 		return err
 	}
-	_, again := client.Revoke(ctx, granted.ID)
-	_, renewed := client.KeepAliveOnce(ctx, granted.ID)
-	_, attached := client.Put(ctx, "lease/a", "1", clientv3.WithLease(granted.ID))
+	_, revokeErr := client.Revoke(ctx, granted.ID)
+	_, renewErr := client.KeepAliveOnce(ctx, granted.ID)
+	_, attachErr := client.Put(ctx, "lease/a", "1", clientv3.WithLease(granted.ID))
 	return errors.Join(
-		want(left.GrantedTTL, 60),
-		want(left.TTL > 50, true),
-		want(string(left.Keys[0]), "lease/a"),
-		want(len(all.Leases), 1),
-		want(gone.Count, 0),
-		want(again, rpctypes.ErrLeaseNotFound),
-		want(renewed, rpctypes.ErrLeaseNotFound),
-		want(attached, rpctypes.ErrLeaseNotFound))
+		expectEqual(ttl.GrantedTTL, 60),
+		expectEqual(ttl.TTL > 50, true),
+		expectEqual(string(ttl.Keys[0]), "lease/a"),
+		expectEqual(len(all.Leases), 1),
+		expectEqual(afterRevoke.Count, 0),
+		expectEqual(revokeErr, rpctypes.ErrLeaseNotFound),
+		expectEqual(renewErr, rpctypes.ErrLeaseNotFound),
+		expectEqual(attachErr, rpctypes.ErrLeaseNotFound))
 }
 
-// leaseKeepAlive lets one lease end while another is kept alive.
+// leaseKeepAlive lets one lease expire while another is kept alive.
 func leaseKeepAlive(ctx context.Context) error {
 	kept, err := client.Grant(ctx, 2)
 	if err != nil {
 		return err
 	}
-	left, err := client.Grant(ctx, 2)
+	expiring, err := client.Grant(ctx, 2)
 	if err != nil {
 		return err
 	}
 	client.Put(ctx, "alive/kept", "1", clientv3.WithLease(kept.ID))
-	put, err := client.Put(ctx, "alive/left", "1", clientv3.WithLease(left.ID))
+	put, err := client.Put(ctx, "alive/left", "1", clientv3.WithLease(expiring.ID))
 	if err != nil {
 		return err
 	}
-	answers, err := client.KeepAlive(ctx, kept.ID)
+	responses, err := client.KeepAlive(ctx, kept.ID)
 	if err != nil {
 		return err
 	}
@@ -70,8 +70,8 @@ func leaseKeepAlive(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	answer := <-answers
-	return errors.Join(want(events, "DELETE alive/left="), want(answer.TTL, 2))
+	response := <-responses
+	return errors.Join(expectEqual(events, "DELETE alive/left="), expectEqual(response.TTL, 2))
 }
 
 func lock(ctx context.Context) error {
@@ -84,23 +84,23 @@ func lock(ctx context.Context) error {
 		return err
 	}
 	defer second.Close()
-	held := concurrency.NewMutex(first, "lock/")
-	waiting := concurrency.NewMutex(second, "lock/")
-	if err := held.Lock(ctx); err != nil {
+	holder := concurrency.NewMutex(first, "lock/")
+	waiter := concurrency.NewMutex(second, "lock/")
+	if err := holder.Lock(ctx); err != nil {
 		return err
 	}
-	try := waiting.TryLock(ctx)
+	tryLockErr := waiter.TryLock(ctx)
 	locked := make(chan error, 1)
-	go func() { locked <- waiting.Lock(ctx) }()
+	go func() { locked <- waiter.Lock(ctx) }()
 	select {
 	case <-locked:
-		return errors.New("two have the lock")
+		return errors.New("two sessions hold the lock")
 	case <-time.After(100 * time.Millisecond):
 	}
-	if err := first.Close(); err != nil { // which gives the lock away
+	if err := first.Close(); err != nil { // releases the lock
 		return err
 	}
-	return errors.Join(want(try, concurrency.ErrLocked), <-locked, waiting.Unlock(ctx))
+	return errors.Join(expectEqual(tryLockErr, concurrency.ErrLocked), <-locked, waiter.Unlock(ctx))
 }
 
 func election(ctx context.Context) error {
@@ -110,7 +110,7 @@ func election(ctx context.Context) error {
 	}
 	defer session.Close()
 	candidate := concurrency.NewElection(session, "election")
-	_, nobody := candidate.Leader(ctx)
+	_, noLeaderErr := candidate.Leader(ctx)
 	if err := candidate.Campaign(ctx, "one"); err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func election(ctx context.Context) error {
 		return err
 	}
 	return errors.Join(
-		want(nobody, concurrency.ErrElectionNoLeader),
-		want(string(leader.Kvs[0].Value), "one"),
+		expectEqual(noLeaderErr, concurrency.ErrElectionNoLeader),
+		expectEqual(string(leader.Kvs[0].Value), "one"),
 		candidate.Resign(ctx))
 }

@@ -1,9 +1,9 @@
-// Plays the client scenario with clientv3: prints "ok NAME" or "FAIL NAME reason" for each step and exits with 1 if one
-// failed. It expects an empty store of its own. Arguments:
+// Runs the client scenario with clientv3: prints "ok NAME" or "FAIL NAME reason" for each step and exits with 1 if any
+// failed. Requires an empty store. Arguments:
 //
-//	ENDPOINT                      without TLS; only the step auth has users
-//	ENDPOINT TLS FOLDER           root logs in with a password; authority.crt is in that folder
-//	ENDPOINT CERTIFICATE FOLDER   root shows a certificate; NAME.crt and NAME.key are there for root, user and nobody
+//	ENDPOINT                   plaintext; only the auth step enables authentication
+//	ENDPOINT TLS DIR           root logs in with a password; DIR contains authority.crt
+//	ENDPOINT CERTIFICATE DIR   root presents a certificate; DIR also has NAME.crt and NAME.key for root, user and nobody
 package main
 
 import (
@@ -21,8 +21,8 @@ import (
 
 var (
 	endpoint     = os.Args[1]
-	entrance     = "PLAIN"
-	certificates string
+	securityMode = "PLAIN"
+	certDir      string
 	client       *clientv3.Client
 )
 
@@ -77,19 +77,19 @@ func main() {
 func connect() error {
 	var err error
 	if len(os.Args) == 2 {
-		client, err = as("nobody", "")
+		client, err = connectAs("nobody", "")
 		return err
 	}
-	entrance, certificates = os.Args[2], os.Args[3]
-	// The client learns from the first refusal that it has to log in.
-	if client, err = as("root", "root"); err != nil {
+	securityMode, certDir = os.Args[2], os.Args[3]
+	// Authentication is still disabled; the client logs in after its first request is rejected.
+	if client, err = connectAs("root", "root"); err != nil {
 		return err
 	}
-	return enable(context.Background())
+	return enableAuth(context.Background())
 }
 
-// want compares the printed forms of what came and what was expected.
-func want(got, expected any) error {
+// expectEqual compares the string forms of two values.
+func expectEqual(got, expected any) error {
 	if g, e := fmt.Sprint(got), fmt.Sprint(expected); g != e {
 		return fmt.Errorf("got %q, expected %q", g, e)
 	}
@@ -104,12 +104,12 @@ func put(ctx context.Context, key, value string) int64 {
 	return response.Header.Revision
 }
 
-func keys(kvs []*mvccpb.KeyValue) string {
-	var names []string
+func formatKVs(kvs []*mvccpb.KeyValue) string {
+	var pairs []string
 	for _, kv := range kvs {
-		names = append(names, string(kv.Key)+"="+string(kv.Value))
+		pairs = append(pairs, string(kv.Key)+"="+string(kv.Value))
 	}
-	return strings.Join(names, " ")
+	return strings.Join(pairs, " ")
 }
 
 func putGet(ctx context.Context) error {
@@ -124,16 +124,16 @@ func putGet(ctx context.Context) error {
 	}
 	kv := got.Kvs[0]
 	return errors.Join(
-		want(second.Header.Revision, revision+1),
-		want(string(second.PrevKv.Value), "1"),
-		want(string(kv.Value), "2"),
-		want([]int64{kv.CreateRevision, kv.ModRevision, kv.Version}, []int64{revision, revision + 1, 2}))
+		expectEqual(second.Header.Revision, revision+1),
+		expectEqual(string(second.PrevKv.Value), "1"),
+		expectEqual(string(kv.Value), "2"),
+		expectEqual([]int64{kv.CreateRevision, kv.ModRevision, kv.Version}, []int64{revision, revision + 1, 2}))
 }
 
 func getOptions(ctx context.Context) error {
 	put(ctx, "get/c", "1")
 	put(ctx, "get/a", "3")
-	past := put(ctx, "get/b", "2")
+	pastRev := put(ctx, "get/b", "2")
 	put(ctx, "get/b", "4")
 	var errs []error
 	expect := func(expected string, count int64, options ...clientv3.OpOption) {
@@ -142,16 +142,16 @@ func getOptions(ctx context.Context) error {
 			errs = append(errs, err)
 			return
 		}
-		errs = append(errs, want(keys(got.Kvs), expected), want(got.Count, count))
+		errs = append(errs, expectEqual(formatKVs(got.Kvs), expected), expectEqual(got.Count, count))
 	}
 	expect("get/a=3 get/b=4 get/c=1", 3)
 	expect("get/a=3 get/b=4", 3, clientv3.WithLimit(2))
 	expect("get/c=1 get/b=4 get/a=3", 3, clientv3.WithSort(clientv3.SortByKey, clientv3.SortDescend))
 	expect("get/c=1 get/a=3 get/b=4", 3, clientv3.WithSort(clientv3.SortByValue, clientv3.SortAscend))
-	expect("get/a=3 get/b=2 get/c=1", 3, clientv3.WithRev(past))
+	expect("get/a=3 get/b=2 get/c=1", 3, clientv3.WithRev(pastRev))
 	expect("get/a= get/b= get/c=", 3, clientv3.WithKeysOnly())
 	expect("", 3, clientv3.WithCountOnly())
-	expect("get/b=4", 3, clientv3.WithMinModRev(past+1))
+	expect("get/b=4", 3, clientv3.WithMinModRev(pastRev+1))
 	expect("get/a=3 get/b=4 get/c=1", 3, clientv3.WithSerializable())
 	return errors.Join(errs...)
 }
@@ -164,7 +164,7 @@ func remove(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	rest, err := client.Delete(ctx, "del/", clientv3.WithPrefix())
+	remaining, err := client.Delete(ctx, "del/", clientv3.WithPrefix())
 	if err != nil {
 		return err
 	}
@@ -173,9 +173,9 @@ func remove(ctx context.Context) error {
 		return err
 	}
 	return errors.Join(
-		want(keys(one.PrevKvs), "del/b=del/b"),
-		want([]int64{one.Deleted, rest.Deleted, none.Deleted}, []int64{1, 2, 0}),
-		want(none.Header.Revision, rest.Header.Revision))
+		expectEqual(formatKVs(one.PrevKvs), "del/b=del/b"),
+		expectEqual([]int64{one.Deleted, remaining.Deleted, none.Deleted}, []int64{1, 2, 0}),
+		expectEqual(none.Header.Revision, remaining.Header.Revision))
 }
 
 func txn(ctx context.Context) error {
@@ -187,23 +187,23 @@ func txn(ctx context.Context) error {
 			Else(clientv3.OpGet("txn/", clientv3.WithPrefix())).
 			Commit()
 	}
-	yes, err := transact("1")
+	succeeded, err := transact("1")
 	if err != nil {
 		return err
 	}
-	no, err := transact("1")
+	failed, err := transact("1")
 	if err != nil {
 		return err
 	}
-	_, twice := client.Txn(ctx).Then(clientv3.OpPut("txn/b", "1"), clientv3.OpPut("txn/b", "2")).Commit()
+	_, duplicateErr := client.Txn(ctx).Then(clientv3.OpPut("txn/b", "1"), clientv3.OpPut("txn/b", "2")).Commit()
 	return errors.Join(
-		want([]bool{yes.Succeeded, no.Succeeded}, []bool{true, false}),
-		want(keys(yes.Responses[1].GetResponseRange().Kvs), "txn/a=2"),
-		want(keys(no.Responses[0].GetResponseRange().Kvs), "txn/a=2"),
-		want(twice, rpctypes.ErrDuplicateKey))
+		expectEqual([]bool{succeeded.Succeeded, failed.Succeeded}, []bool{true, false}),
+		expectEqual(formatKVs(succeeded.Responses[1].GetResponseRange().Kvs), "txn/a=2"),
+		expectEqual(formatKVs(failed.Responses[0].GetResponseRange().Kvs), "txn/a=2"),
+		expectEqual(duplicateErr, rpctypes.ErrDuplicateKey))
 }
 
-// collect reads events until there are so many.
+// collect reads at least count events and returns them as text.
 func collect(watch clientv3.WatchChan, count int) (string, error) {
 	var events []string
 	for len(events) < count {
@@ -227,7 +227,7 @@ func collect(watch clientv3.WatchChan, count int) (string, error) {
 
 func expectEvents(watch clientv3.WatchChan, count int, expected string) error {
 	got, err := collect(watch, count)
-	return errors.Join(err, want(got, expected))
+	return errors.Join(err, expectEqual(got, expected))
 }
 
 func watchNow(ctx context.Context) error {
@@ -287,14 +287,14 @@ func watchFilter(ctx context.Context) error {
 }
 
 func watchFuture(ctx context.Context) error {
-	now := put(ctx, "future/a", "now")
-	watch := client.Watch(ctx, "future/a", clientv3.WithRev(now+2))
+	currentRev := put(ctx, "future/a", "now")
+	watch := client.Watch(ctx, "future/a", clientv3.WithRev(currentRev+2))
 	put(ctx, "future/a", "too early")
 	put(ctx, "future/a", "in time")
 	return expectEvents(watch, 1, "PUT future/a=in time")
 }
 
-// watchMany has 50 watches on one stream, as clientv3 opens one for all that have the same metadata.
+// watchMany runs 50 watches on one stream; clientv3 shares a stream between watches with the same metadata.
 func watchMany(ctx context.Context) error {
 	key := func(i int) string { return fmt.Sprintf("many/%d", i) }
 	start := put(ctx, key(0), "before") + 1
@@ -314,9 +314,10 @@ func watchMany(ctx context.Context) error {
 }
 
 func watchCancel(ctx context.Context) error {
-	own, cancel := context.WithCancel(ctx)
+	watchCtx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	start := put(ctx, "cancel/a", "1")
-	watch := client.Watch(own, "cancel/a", clientv3.WithRev(start))
+	watch := client.Watch(watchCtx, "cancel/a", clientv3.WithRev(start))
 	other := client.Watch(ctx, "cancel/a", clientv3.WithRev(start))
 	if err := expectEvents(watch, 1, "PUT cancel/a=1"); err != nil {
 		return err
@@ -336,7 +337,7 @@ func watchProgress(ctx context.Context) error {
 		return err
 	}
 	response := <-watch
-	return errors.Join(want(response.IsProgressNotify(), true), want(response.Header.Revision, revision))
+	return errors.Join(expectEqual(response.IsProgressNotify(), true), expectEqual(response.Header.Revision, revision))
 }
 
 func watchFragment(ctx context.Context) error {
@@ -354,25 +355,25 @@ func watchFragment(ctx context.Context) error {
 		}
 		count += len(response.Events)
 	}
-	return want(count, 6)
+	return expectEqual(count, 6)
 }
 
 func compaction(ctx context.Context) error {
-	old := put(ctx, "compact/a", "1")
-	now := put(ctx, "compact/a", "2")
-	if _, err := client.Compact(ctx, now, clientv3.WithCompactPhysical()); err != nil {
+	oldRev := put(ctx, "compact/a", "1")
+	currentRev := put(ctx, "compact/a", "2")
+	if _, err := client.Compact(ctx, currentRev, clientv3.WithCompactPhysical()); err != nil {
 		return err
 	}
-	_, again := client.Compact(ctx, now)
-	_, future := client.Compact(ctx, now+1)
-	_, past := client.Get(ctx, "compact/a", clientv3.WithRev(old))
-	response := <-client.Watch(ctx, "compact/a", clientv3.WithRev(old))
+	_, repeatErr := client.Compact(ctx, currentRev)
+	_, futureErr := client.Compact(ctx, currentRev+1)
+	_, getErr := client.Get(ctx, "compact/a", clientv3.WithRev(oldRev))
+	response := <-client.Watch(ctx, "compact/a", clientv3.WithRev(oldRev))
 	return errors.Join(
-		want(again, rpctypes.ErrCompacted),
-		want(future, rpctypes.ErrFutureRev),
-		want(past, rpctypes.ErrCompacted),
-		want(response.Err(), rpctypes.ErrCompacted),
-		want(response.CompactRevision, now))
+		expectEqual(repeatErr, rpctypes.ErrCompacted),
+		expectEqual(futureErr, rpctypes.ErrFutureRev),
+		expectEqual(getErr, rpctypes.ErrCompacted),
+		expectEqual(response.Err(), rpctypes.ErrCompacted),
+		expectEqual(response.CompactRevision, currentRev))
 }
 
 func status(ctx context.Context) error {
@@ -389,7 +390,7 @@ func status(ctx context.Context) error {
 		listed[member.ID]++
 	}
 	return errors.Join(
-		want(fmt.Sprint(len(members.Members)), os.Getenv("MEMBERS")),
-		want(listed[response.Leader], 1),
-		want(listed[response.Header.MemberId], 1))
+		expectEqual(fmt.Sprint(len(members.Members)), os.Getenv("MEMBERS")),
+		expectEqual(listed[response.Leader], 1),
+		expectEqual(listed[response.Header.MemberId], 1))
 }

@@ -12,8 +12,8 @@ import (
 	"go.uber.org/zap"
 )
 
-// as connects with a name, and with a password if there is one. Where certificates tell who somebody is, none is used.
-func as(name, password string) (*clientv3.Client, error) {
+// connectAs connects as the given user. In CERTIFICATE mode the password is ignored.
+func connectAs(name, password string) (*clientv3.Client, error) {
 	config := clientv3.Config{
 		Endpoints:   []string{endpoint},
 		DialTimeout: 10 * time.Second,
@@ -21,78 +21,78 @@ func as(name, password string) (*clientv3.Client, error) {
 		Password:    password,
 		Logger:      zap.NewNop(),
 	}
-	if entrance != "PLAIN" {
-		files := transport.TLSInfo{TrustedCAFile: filepath.Join(certificates, "authority.crt")}
-		if entrance == "CERTIFICATE" {
+	if securityMode != "PLAIN" {
+		tlsInfo := transport.TLSInfo{TrustedCAFile: filepath.Join(certDir, "authority.crt")}
+		if securityMode == "CERTIFICATE" {
 			config.Username, config.Password = "", ""
-			files.CertFile = filepath.Join(certificates, name+".crt")
-			files.KeyFile = filepath.Join(certificates, name+".key")
+			tlsInfo.CertFile = filepath.Join(certDir, name+".crt")
+			tlsInfo.KeyFile = filepath.Join(certDir, name+".key")
 		}
 		var err error
-		if config.TLS, err = files.ClientConfig(); err != nil {
+		if config.TLS, err = tlsInfo.ClientConfig(); err != nil {
 			return nil, err
 		}
 	}
 	return clientv3.New(config)
 }
 
-// enable makes root and switches authentication on, which anybody may do until then.
-func enable(ctx context.Context) error {
-	_, added := client.UserAdd(ctx, "root", "root")
-	_, granted := client.UserGrantRole(ctx, "root", "root")
-	_, enabled := client.AuthEnable(ctx)
-	return errors.Join(added, granted, enabled)
+// enableAuth creates the root user and enables authentication.
+func enableAuth(ctx context.Context) error {
+	_, addErr := client.UserAdd(ctx, "root", "root")
+	_, grantErr := client.UserGrantRole(ctx, "root", "root")
+	_, enableErr := client.AuthEnable(ctx)
+	return errors.Join(addErr, grantErr, enableErr)
 }
 
-// auth has root make a user, who then tries what it may do.
+// auth creates a user and checks its permissions.
 func auth(ctx context.Context) error {
-	if entrance == "PLAIN" {
-		if err := enable(ctx); err != nil {
+	if securityMode == "PLAIN" {
+		if err := enableAuth(ctx); err != nil {
 			return err
 		}
 	}
-	root, err := as("root", "root")
+	root, err := connectAs("root", "root")
 	if err != nil {
 		return err
 	}
 	defer root.Close()
 	defer root.AuthDisable(ctx)
-	_, roleAdded := root.RoleAdd(ctx, "role")
-	_, rangeGranted := root.RoleGrantPermission(
+	_, roleAddErr := root.RoleAdd(ctx, "role")
+	_, permissionErr := root.RoleGrantPermission(
 		ctx, "role", "own/", clientv3.GetPrefixRangeEnd("own/"), clientv3.PermissionType(clientv3.PermReadWrite))
-	_, userAdded := root.UserAdd(ctx, "user", "p")
-	_, roleGranted := root.UserGrantRole(ctx, "user", "role")
-	user, connected := as("user", "p")
-	if err := errors.Join(roleAdded, rangeGranted, userAdded, roleGranted, connected); err != nil {
+	_, userAddErr := root.UserAdd(ctx, "user", "p")
+	_, grantErr := root.UserGrantRole(ctx, "user", "role")
+	user, connectErr := connectAs("user", "p")
+	if err := errors.Join(roleAddErr, permissionErr, userAddErr, grantErr, connectErr); err != nil {
 		return err
 	}
 	defer user.Close()
-	own, allowed := user.Put(ctx, "own/a", "1")
-	_, denied := user.Put(ctx, "other", "1")
-	if allowed != nil {
-		return allowed
+	response, putErr := user.Put(ctx, "own/a", "1")
+	_, deniedErr := user.Put(ctx, "other", "1")
+	if putErr != nil {
+		return putErr
 	}
-	events, watched := collect(user.Watch(ctx, "own/a", clientv3.WithRev(own.Header.Revision)), 1)
-	// A token is void after this, which the client has to make up for without a word.
-	_, changed := root.UserChangePassword(ctx, "user", "p")
-	_, after := user.Get(ctx, "own/a")
+	events, watchErr := collect(user.Watch(ctx, "own/a", clientv3.WithRev(response.Header.Revision)), 1)
+	// This invalidates the token, so the client must reauthenticate transparently.
+	_, changeErr := root.UserChangePassword(ctx, "user", "p")
+	_, getErr := user.Get(ctx, "own/a")
 	return errors.Join(
-		want(denied, rpctypes.ErrPermissionDenied),
-		want(events, "PUT own/a=1"),
-		watched, changed, after, strangers(ctx))
+		expectEqual(deniedErr, rpctypes.ErrPermissionDenied),
+		expectEqual(events, "PUT own/a=1"),
+		watchErr, changeErr, getErr, checkUnauthenticated(ctx))
 }
 
-// strangers are those who cannot tell who they are.
-func strangers(ctx context.Context) error {
-	nobody, err := as("nobody", "")
+// checkUnauthenticated checks that missing or wrong credentials are rejected.
+func checkUnauthenticated(ctx context.Context) error {
+	anonymous, err := connectAs("nobody", "")
 	if err != nil {
 		return err
 	}
-	defer nobody.Close()
-	_, refused := nobody.Get(ctx, "own/a")
-	if entrance == "CERTIFICATE" {
-		return want(refused, rpctypes.ErrPermissionDenied)
+	defer anonymous.Close()
+	_, getErr := anonymous.Get(ctx, "own/a")
+	if securityMode == "CERTIFICATE" {
+		return expectEqual(getErr, rpctypes.ErrPermissionDenied)
 	}
-	_, wrong := as("user", "wrong")
-	return errors.Join(want(refused, rpctypes.ErrUserEmpty), want(wrong, rpctypes.ErrAuthFailed))
+	_, loginErr := connectAs("user", "wrong")
+	return errors.Join(expectEqual(getErr, rpctypes.ErrUserEmpty), expectEqual(loginErr, rpctypes.ErrAuthFailed))
 }

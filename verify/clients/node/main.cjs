@@ -1,38 +1,38 @@
-// Plays the client scenario with the npm package etcd3: prints "ok NAME" or "FAIL NAME reason" for each step and exits with
-// 1 if one failed. The endpoint (host:port) is the first argument. It expects an empty store of its own.
+// Runs the client scenario with the npm package etcd3: prints "ok NAME" or "FAIL NAME reason" for each step and exits with
+// 1 if any failed. The endpoint (host:port) is the first argument. Requires an empty store.
 'use strict';
 
 const { Etcd3 } = require('etcd3');
 
 const client = new Etcd3({ hosts: `http://${process.argv[2]}` });
-const STEP_LIMIT = 20000;
+const STEP_TIMEOUT_MILLIS = 20000;
 
-function want(got, expected) {
+function expectEqual(got, expected) {
   const [g, e] = [JSON.stringify(got), JSON.stringify(expected)];
   if (g !== e) {
     throw new Error(`got ${g}, expected ${e}`);
   }
 }
 
-/** The call must fail, and the error must hold this message of the server. */
-async function fails(call, text) {
-  let answer;
+/** Asserts that the call fails with an error that contains the given server message. */
+async function expectError(call, text) {
+  let response;
   try {
-    answer = await call;
+    response = await call;
   } catch (error) {
     if (!error.message.includes(text)) {
       throw new Error(`failed with "${error.message}", expected "${text}"`);
     }
     return;
   }
-  throw new Error(`no error but ${JSON.stringify(answer)}, expected "${text}"`);
+  throw new Error(`got response ${JSON.stringify(response)}, expected "${text}"`);
 }
 
 async function put(key, value) {
   return Number((await client.put(key).value(value)).header.revision);
 }
 
-/** Notes the events of a watcher from now on; the function it returns waits until there are so many. */
+/** Records the events of a watcher. Returns a function that waits for a given number of them. */
 function record(watcher) {
   const events = [];
   let wake = () => {};
@@ -58,29 +58,29 @@ const steps = {
   'put-get': async () => {
     const revision = await put('put/a', '1');
     const previous = await client.put('put/a').value('2').getPrevious();
-    want(previous.value.toString(), '1');
+    expectEqual(previous.value.toString(), '1');
     const kv = (await client.get('put/a').exec()).kvs[0];
-    want(
+    expectEqual(
       [kv.value.toString(), Number(kv.create_revision), Number(kv.mod_revision), Number(kv.version)],
       ['2', revision, revision + 1, 2],
     );
-    want(await client.get('put/none').string(), null);
+    expectEqual(await client.get('put/none').string(), null);
   },
 
   'get-options': async () => {
     await put('get/c', '1');
     await put('get/a', '3');
-    const past = await put('get/b', '2');
+    const pastRev = await put('get/b', '2');
     await put('get/b', '4');
     const all = () => client.getAll().prefix('get/');
-    want(await all().strings(), { 'get/a': '3', 'get/b': '4', 'get/c': '1' });
-    want(await all().sort('Key', 'Descend').keys(), ['get/c', 'get/b', 'get/a']);
-    want(await all().sort('Value', 'Ascend').keys(), ['get/c', 'get/a', 'get/b']);
-    want(await all().limit(2).keys(), ['get/a', 'get/b']);
-    want(await all().count(), 3);
-    want(await all().revision(past).strings(), { 'get/a': '3', 'get/b': '2', 'get/c': '1' });
-    want(await all().minModRevision(past + 1).keys(), ['get/b']);
-    want(await all().serializable(true).keys(), ['get/a', 'get/b', 'get/c']);
+    expectEqual(await all().strings(), { 'get/a': '3', 'get/b': '4', 'get/c': '1' });
+    expectEqual(await all().sort('Key', 'Descend').keys(), ['get/c', 'get/b', 'get/a']);
+    expectEqual(await all().sort('Value', 'Ascend').keys(), ['get/c', 'get/a', 'get/b']);
+    expectEqual(await all().limit(2).keys(), ['get/a', 'get/b']);
+    expectEqual(await all().count(), 3);
+    expectEqual(await all().revision(pastRev).strings(), { 'get/a': '3', 'get/b': '2', 'get/c': '1' });
+    expectEqual(await all().minModRevision(pastRev + 1).keys(), ['get/b']);
+    expectEqual(await all().serializable(true).keys(), ['get/a', 'get/b', 'get/c']);
   },
 
   delete: async () => {
@@ -88,9 +88,9 @@ const steps = {
       await put(key, key);
     }
     const previous = await client.delete().key('del/b').getPrevious();
-    want(previous.map(kv => kv.value.toString()), ['del/b']);
-    want(Number((await client.delete().prefix('del/')).deleted), 2);
-    want(Number((await client.delete().prefix('del/')).deleted), 0);
+    expectEqual(previous.map(kv => kv.value.toString()), ['del/b']);
+    expectEqual(Number((await client.delete().prefix('del/')).deleted), 2);
+    expectEqual(Number((await client.delete().prefix('del/')).deleted), 0);
   },
 
   txn: async () => {
@@ -101,16 +101,16 @@ const steps = {
         .then(client.put('txn/a').value('2'), client.get('txn/a'))
         .else(client.get('txn/a'))
         .commit();
-    const yes = await transact();
-    const no = await transact();
-    want([yes.succeeded, no.succeeded], [true, false]);
-    want(yes.responses[1].response_range.kvs[0].value.toString(), '2');
-    want(no.responses[0].response_range.kvs[0].value.toString(), '2');
-    const twice = client
+    const first = await transact();
+    const second = await transact();
+    expectEqual([first.succeeded, second.succeeded], [true, false]);
+    expectEqual(first.responses[1].response_range.kvs[0].value.toString(), '2');
+    expectEqual(second.responses[0].response_range.kvs[0].value.toString(), '2');
+    const duplicatePut = client
       .if('txn/a', 'Value', '==', '2')
       .then(client.put('txn/b').value('1'), client.put('txn/b').value('2'))
       .commit();
-    await fails(twice, 'etcdserver: duplicate key given in txn request');
+    await expectError(duplicatePut, 'etcdserver: duplicate key given in txn request');
   },
 
   'watch-now': async () => {
@@ -120,7 +120,7 @@ const steps = {
     await put('now/a', 'new');
     await put('now/b', 'other');
     await client.delete().key('now/a');
-    want(await events(2), [['put', 'now/a', 'new'], ['delete', 'now/a', '']]);
+    expectEqual(await events(2), [['put', 'now/a', 'new'], ['delete', 'now/a', '']]);
     await watcher.cancel();
   },
 
@@ -130,9 +130,9 @@ const steps = {
     await put('rev/a', '3');
     const watcher = client.watch().key('rev/a').startRevision(String(start)).watcher();
     const events = record(watcher);
-    want(await events(2), [['put', 'rev/a', '2'], ['put', 'rev/a', '3']]);
+    expectEqual(await events(2), [['put', 'rev/a', '2'], ['put', 'rev/a', '3']]);
     await put('rev/a', '4');
-    want((await events(3))[2], ['put', 'rev/a', '4']);
+    expectEqual((await events(3))[2], ['put', 'rev/a', '4']);
     await watcher.cancel();
   },
 
@@ -142,7 +142,7 @@ const steps = {
     await put('pre/a', '1');
     await put('prf', '2');
     await put('pre/c', '3');
-    want(await events(2), [['put', 'pre/a', '1'], ['put', 'pre/c', '3']]);
+    expectEqual(await events(2), [['put', 'pre/a', '1'], ['put', 'pre/c', '3']]);
     await watcher.cancel();
   },
 
@@ -152,7 +152,7 @@ const steps = {
     await put('prev/a', '1');
     await put('prev/a', '2');
     await client.delete().key('prev/a');
-    want(await events(3), [['put', 'prev/a', '1'], ['put', 'prev/a', '2', '1'], ['delete', 'prev/a', '', '2']]);
+    expectEqual(await events(3), [['put', 'prev/a', '1'], ['put', 'prev/a', '2', '1'], ['delete', 'prev/a', '', '2']]);
     await watcher.cancel();
   },
 
@@ -161,32 +161,32 @@ const steps = {
     const events = record(watcher);
     await put('filter/a', '1');
     await client.delete().key('filter/a');
-    want(await events(1), [['delete', 'filter/a', '']]);
+    expectEqual(await events(1), [['delete', 'filter/a', '']]);
     await watcher.cancel();
   },
 
   'watch-cancel': async () => {
-    const gone = await client.watch().key('cancel/a').create();
-    const stays = await client.watch().key('cancel/a').create();
-    const none = [];
-    gone.on('put', kv => none.push(kv));
-    const events = record(stays);
-    await gone.cancel();
+    const canceled = await client.watch().key('cancel/a').create();
+    const active = await client.watch().key('cancel/a').create();
+    const unexpected = [];
+    canceled.on('put', kv => unexpected.push(kv));
+    const events = record(active);
+    await canceled.cancel();
     await put('cancel/a', '1');
-    want(await events(1), [['put', 'cancel/a', '1']]);
-    want(none, []);
-    await stays.cancel();
+    expectEqual(await events(1), [['put', 'cancel/a', '1']]);
+    expectEqual(unexpected, []);
+    await active.cancel();
   },
 
   compaction: async () => {
-    const old = await put('compact/a', '1');
-    const now = await put('compact/a', '2');
-    await client.kv.compact({ revision: String(now), physical: true });
+    const oldRev = await put('compact/a', '1');
+    const currentRev = await put('compact/a', '2');
+    await client.kv.compact({ revision: String(currentRev), physical: true });
     const compacted = 'etcdserver: mvcc: required revision has been compacted';
-    await fails(client.kv.compact({ revision: String(now) }), compacted);
+    await expectError(client.kv.compact({ revision: String(currentRev) }), compacted);
     const future = 'etcdserver: mvcc: required revision is a future revision';
-    await fails(client.kv.compact({ revision: String(now + 1) }), future);
-    await fails(client.get('compact/a').revision(old).exec(), compacted);
+    await expectError(client.kv.compact({ revision: String(currentRev + 1) }), future);
+    await expectError(client.get('compact/a').revision(oldRev).exec(), compacted);
   },
 };
 
@@ -194,11 +194,11 @@ async function main() {
   let failed = false;
   for (const [name, step] of Object.entries(steps)) {
     let timer;
-    const limit = new Promise((_, reject) => {
-      timer = setTimeout(() => reject(new Error(`not done within ${STEP_LIMIT} ms`)), STEP_LIMIT);
+    const timeout = new Promise((_, reject) => {
+      timer = setTimeout(() => reject(new Error(`timed out after ${STEP_TIMEOUT_MILLIS} ms`)), STEP_TIMEOUT_MILLIS);
     });
     try {
-      await Promise.race([step(), limit]);
+      await Promise.race([step(), timeout]);
       console.log('ok', name);
     } catch (error) {
       failed = true;

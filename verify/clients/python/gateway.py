@@ -13,7 +13,7 @@ HOST, PORT = sys.argv[1].rsplit(":", 1)
 MEGABYTE = "x" * 1_000_000
 
 
-def want(got, expected):
+def expect_equal(got, expected):
     if got != expected:
         raise AssertionError(f"got {got!r:.200}, expected {expected!r:.200}")
 
@@ -23,10 +23,10 @@ def encode(text):
 
 
 @contextlib.contextmanager
-def watch(client, directory, **options):
-    """Watches the keys below a directory; yields a function that returns the next events."""
+def watch(client, prefix, **options):
+    """Watches the keys under a prefix; yields a function that returns the next events."""
     events = queue.Queue()
-    watcher = Watcher(client, directory + "/", events.put, range_end=directory + "0", **options)
+    watcher = Watcher(client, prefix + "/", events.put, range_end=prefix + "0", **options)
     try:
         yield lambda count: [events.get(timeout=20) for _ in range(count)]
     finally:
@@ -37,7 +37,7 @@ def large_value(client):
     with watch(client, "value") as take:
         client.put("value/large", "x" * 70_000)
         client.put("value/small", "y")
-        want([event["kv"]["value"] for event in take(2)], [b"x" * 70_000, b"y"])
+        expect_equal([event["kv"]["value"] for event in take(2)], [b"x" * 70_000, b"y"])
 
 
 def prefix_delete(client):
@@ -48,31 +48,31 @@ def prefix_delete(client):
     with watch(client, "delete") as take:
         client.delete_prefix("delete/")
         client.put("delete/last", "y")
-        want([event["kv"]["key"].decode() for event in take(4001)], keys + ["delete/last"])
+        expect_equal([event["kv"]["key"].decode() for event in take(4001)], keys + ["delete/last"])
 
 
 def large_revision(client):
-    """Revisions of 3 MB and of 8 MB: the server has the first in memory, and streams the second."""
+    """Revisions of 3 MB and of 8 MB: the server buffers the first and streams the second."""
     for count in (3, 8):
         for i in range(count):
             client.put(f"revision/{i}", MEGABYTE)
         with watch(client, "revision", prev_kv=True) as take:
             client.delete_prefix("revision/")
-            want([event["prev_kv"]["value"] for event in take(count)], [encode(MEGABYTE)] * count)
+            expect_equal([event["prev_kv"]["value"] for event in take(count)], [encode(MEGABYTE)] * count)
 
 
 def history(client):
     for i in range(300):
         client.put(f"history/{i}", "x" * 1000)
     with watch(client, "history", start_revision=1) as take:
-        want([event["kv"]["key"].decode() for event in take(300)], [f"history/{i}" for i in range(300)])
+        expect_equal([event["kv"]["key"].decode() for event in take(300)], [f"history/{i}" for i in range(300)])
 
 
 def fragments(client):
     for i in range(5):
         client.put(f"fragments/{i}", MEGABYTE)
     with watch(client, "fragments", start_revision=1, fragment=True) as take:
-        want([event["kv"]["value"].decode() for event in take(5)], [MEGABYTE] * 5)
+        expect_equal([event["kv"]["value"].decode() for event in take(5)], [MEGABYTE] * 5)
 
 
 STEPS = {
@@ -90,7 +90,7 @@ def main():
         try:
             step(etcd3gw.client(host=HOST, port=int(PORT), api_path="/v3/"))
             print("ok", name)
-        except Exception as error:  # every failure is a line of the report
+        except Exception as error:  # report any failure and continue
             failed = True
             print("FAIL", name, type(error).__name__, str(error).replace("\n", " "))
     sys.exit(1 if failed else 0)

@@ -23,12 +23,12 @@ import (
 )
 
 const (
-	service  = "/nightjar.test.Echo/"
-	patience = 30 * time.Second
-	mebibyte = 1 << 20
+	service     = "/nightjar.test.Echo/"
+	caseTimeout = 30 * time.Second
+	mebibyte    = 1 << 20
 )
 
-// rawCodec sends bytes as they are.
+// rawCodec passes bytes through unchanged.
 type rawCodec struct{}
 
 func (rawCodec) Marshal(v any) ([]byte, error) { return *v.(*[]byte), nil }
@@ -53,9 +53,9 @@ func dial(target string) (*client, error) {
 }
 
 func (c *client) unary(ctx context.Context, method string, request []byte, opts ...grpc.CallOption) ([]byte, error) {
-	var answer []byte
-	err := c.conn.Invoke(ctx, service+method, &request, &answer, opts...)
-	return answer, err
+	var response []byte
+	err := c.conn.Invoke(ctx, service+method, &request, &response, opts...)
+	return response, err
 }
 
 func (c *client) stream(ctx context.Context, method string) (grpc.ClientStream, error) {
@@ -90,18 +90,18 @@ func expectStatus(err error, code codes.Code, text string) error {
 }
 
 func (c *client) cancels(ctx context.Context) (int, error) {
-	answer, err := c.unary(ctx, "Cancels", nil)
+	response, err := c.unary(ctx, "Cancels", nil)
 	if err != nil {
 		return 0, err
 	}
-	return strconv.Atoi(string(answer))
+	return strconv.Atoi(string(response))
 }
 
 // awaitCancels waits until the service has seen more cancelled calls than before.
 func (c *client) awaitCancels(ctx context.Context, before int) error {
 	for {
-		now, err := c.cancels(ctx)
-		if err != nil || now > before {
+		count, err := c.cancels(ctx)
+		if err != nil || count > before {
 			return err
 		}
 		time.Sleep(10 * time.Millisecond)
@@ -124,19 +124,19 @@ func drain(s grpc.ClientStream) ([]string, error) {
 }
 
 func unary(ctx context.Context, c *client) error {
-	answer, err := c.unary(ctx, "Unary", []byte("hello"))
+	response, err := c.unary(ctx, "Unary", []byte("hello"))
 	if err != nil {
 		return err
 	}
-	return expect(string(answer), "hello")
+	return expect(string(response), "hello")
 }
 
 func emptyMessage(ctx context.Context, c *client) error {
-	answer, err := c.unary(ctx, "Unary", nil)
+	response, err := c.unary(ctx, "Unary", nil)
 	if err != nil {
 		return err
 	}
-	return expect(len(answer), 0)
+	return expect(len(response), 0)
 }
 
 func clientStream(ctx context.Context, c *client) error {
@@ -269,19 +269,19 @@ func deadline(ctx context.Context, c *client) error {
 	return c.awaitCancels(ctx, before)
 }
 
-func gzipBothWays(ctx context.Context, c *client) error {
+func gzipRoundTrip(ctx context.Context, c *client) error {
 	request := bytes.Repeat([]byte("compress me "), 10000)
-	answer, err := c.unary(ctx, "Unary", request, grpc.UseCompressor("gzip"))
+	response, err := c.unary(ctx, "Unary", request, grpc.UseCompressor("gzip"))
 	if err != nil {
 		return err
 	}
-	if !bytes.Equal(answer, request) {
-		return fmt.Errorf("answer of %d bytes differs", len(answer))
+	if !bytes.Equal(response, request) {
+		return fmt.Errorf("response of %d bytes differs from the request", len(response))
 	}
 	return nil
 }
 
-func metadataBothKinds(ctx context.Context, c *client) error {
+func textAndBinaryMetadata(ctx context.Context, c *client) error {
 	raw := string([]byte{0, 255, 10, 127, '%'})
 	sent := metadata.Pairs("x-echo", "one", "x-echo", "two", "x-echo-bin", raw, "x-echo-bin", "")
 	var headers, trailers metadata.MD
@@ -311,12 +311,12 @@ func large(ctx context.Context, c *client) error {
 	for i := range request {
 		request[i] = byte(i * 31 >> 3)
 	}
-	answer, err := c.unary(ctx, "Unary", request)
+	response, err := c.unary(ctx, "Unary", request)
 	if err != nil {
 		return err
 	}
-	if !bytes.Equal(answer, request) {
-		return fmt.Errorf("answer of %d bytes differs", len(answer))
+	if !bytes.Equal(response, request) {
+		return fmt.Errorf("response of %d bytes differs from the request", len(response))
 	}
 	return nil
 }
@@ -327,9 +327,9 @@ func parallel(ctx context.Context, c *client) error {
 	for i := range 100 {
 		calls.Go(func() {
 			request := bytes.Repeat([]byte{byte(i)}, 20000)
-			answer, err := c.unary(ctx, "Unary", request)
-			if err == nil && !bytes.Equal(answer, request) {
-				err = fmt.Errorf("call %d got another's answer", i)
+			response, err := c.unary(ctx, "Unary", request)
+			if err == nil && !bytes.Equal(response, request) {
+				err = fmt.Errorf("call %d received the response of another call", i)
 			}
 			if err != nil {
 				failures <- err
@@ -350,8 +350,8 @@ func unimplemented(ctx context.Context, c *client) error {
 	if err := expectStatus(err, codes.Unimplemented, "unknown method Nothing for service nightjar.test.Echo"); err != nil {
 		return err
 	}
-	var request, answer []byte
-	err = c.conn.Invoke(ctx, "/nightjar.test.Other/Unary", &request, &answer)
+	var request, response []byte
+	err = c.conn.Invoke(ctx, "/nightjar.test.Other/Unary", &request, &response)
 	return expectStatus(err, codes.Unimplemented, "unknown service nightjar.test.Other")
 }
 
@@ -369,22 +369,22 @@ func killedClient(ctx context.Context, c *client) error {
 	if err != nil {
 		return err
 	}
-	victim := exec.CommandContext(ctx, os.Args[0], c.target, "hang")
-	out, err := victim.StdoutPipe()
+	child := exec.CommandContext(ctx, os.Args[0], c.target, "hang")
+	out, err := child.StdoutPipe()
 	if err != nil {
 		return err
 	}
-	if err := victim.Start(); err != nil {
+	if err := child.Start(); err != nil {
 		return err
 	}
-	word := make([]byte, len("hanging"))
-	if _, err := io.ReadFull(out, word); err != nil {
+	marker := make([]byte, len("hanging"))
+	if _, err := io.ReadFull(out, marker); err != nil {
 		return err
 	}
-	if err := victim.Process.Kill(); err != nil {
+	if err := child.Process.Kill(); err != nil {
 		return err
 	}
-	_ = victim.Wait() // it was killed, as it should
+	_ = child.Wait() // fails as expected after the kill
 	return c.awaitCancels(ctx, before)
 }
 
@@ -423,8 +423,8 @@ func main() {
 		{"half-close-keeps-stream", halfClose},
 		{"cancel", cancel},
 		{"deadline", deadline},
-		{"gzip", gzipBothWays},
-		{"metadata", metadataBothKinds},
+		{"gzip", gzipRoundTrip},
+		{"metadata", textAndBinaryMetadata},
 		{"percent-encoded-message", percentEncoded},
 		{"large-message", large},
 		{"parallel-calls", parallel},
@@ -433,15 +433,15 @@ func main() {
 		{"killed-client", killedClient},
 	}
 	failed := false
-	for _, each := range cases {
-		ctx, stop := context.WithTimeout(context.Background(), patience)
-		err := each.run(ctx, c)
+	for _, testCase := range cases {
+		ctx, stop := context.WithTimeout(context.Background(), caseTimeout)
+		err := testCase.run(ctx, c)
 		stop()
 		if err != nil {
 			failed = true
-			fmt.Printf("FAIL %s %v\n", each.name, err)
+			fmt.Printf("FAIL %s %v\n", testCase.name, err)
 		} else {
-			fmt.Printf("ok %s\n", each.name)
+			fmt.Printf("ok %s\n", testCase.name)
 		}
 	}
 	if failed {

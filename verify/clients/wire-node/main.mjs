@@ -1,11 +1,11 @@
 // Runs the echo service's cases with @grpc/grpc-js: see ../README.md.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import grpc from '@grpc/grpc-js';
 
 const SERVICE = '/nightjar.test.Echo/';
-const PATIENCE_MILLIS = 30_000;
+const TIMEOUT_MILLIS = 30_000;
 const MEBIBYTE = 1 << 20;
 const bytes = (value) => value;
 
@@ -18,21 +18,21 @@ function connect(options = {}) {
 
 const target = process.argv[2];
 const client = connect();
-const deadline = () => ({ deadline: Date.now() + PATIENCE_MILLIS });
+const deadline = () => ({ deadline: Date.now() + TIMEOUT_MILLIS });
 
-/** Calls a method once; resolves to the answer with headers and trailers. */
+/** Makes a unary call; resolves to the response with headers and trailers. */
 function unary(method, request, { via = client, metadata = new grpc.Metadata() } = {}) {
   return new Promise((resolve, reject) => {
-    const seen = {};
+    const result = {};
     const path = method.startsWith('/') ? method : SERVICE + method;
     const call = via.makeUnaryRequest(
       path, bytes, bytes, Buffer.from(request), metadata, deadline(),
-      (error, answer) => {
-        seen.answer = answer;
+      (error, response) => {
+        result.response = response;
         if (error) reject(error);
       });
-    call.on('metadata', (headers) => { seen.headers = headers; });
-    call.on('status', (status) => { seen.trailers = status.metadata; if (status.code === 0) resolve(seen); });
+    call.on('metadata', (headers) => { result.headers = headers; });
+    call.on('status', (status) => { result.trailers = status.metadata; if (status.code === 0) resolve(result); });
   });
 }
 
@@ -59,22 +59,22 @@ async function expectStatus(outcome, code, text) {
   if (text !== undefined) expect(error.details, text);
 }
 
-const cancels = async () => Number((await unary('Cancels', '')).answer.toString());
+const cancels = async () => Number((await unary('Cancels', '')).response.toString());
 
 async function awaitCancels(before) {
-  const end = Date.now() + PATIENCE_MILLIS;
+  const end = Date.now() + TIMEOUT_MILLIS;
   while (await cancels() <= before) {
-    if (Date.now() > end) throw new Error('the service never saw the cancel');
-    await pause(10);
+    if (Date.now() > end) throw new Error('the service did not observe the cancellation');
+    await sleep(10);
   }
 }
 
 const cases = {
   async 'unary'() {
-    expect((await unary('Unary', 'hello')).answer.toString(), 'hello');
+    expect((await unary('Unary', 'hello')).response.toString(), 'hello');
   },
   async 'empty-message'() {
-    expect((await unary('Unary', '')).answer.length, 0);
+    expect((await unary('Unary', '')).response.length, 0);
   },
   async 'client-stream'() {
     const call = stream('Collect');
@@ -89,19 +89,19 @@ const cases = {
     let i = 0;
     for await (const message of call) {
       expect([message.length, message.toString('latin1', 0, 5).split(' ')[0]], [10000, String(i)]);
-      if (i++ < 50) await pause(10);
+      if (i++ < 50) await sleep(10);
     }
     expect(i, 2000);
   },
   async 'bidi'() {
     const call = stream('Bidi');
-    const answers = call[Symbol.asyncIterator]();
+    const responses = call[Symbol.asyncIterator]();
     for (let i = 0; i < 500; i++) {
       call.write(Buffer.from(`message ${i}`));
-      expect((await answers.next()).value.toString(), `message ${i}`);
+      expect((await responses.next()).value.toString(), `message ${i}`);
     }
     call.end();
-    expect((await answers.next()).done, true);
+    expect((await responses.next()).done, true);
   },
   async 'half-close-keeps-stream'() {
     const call = stream('Linger');
@@ -127,7 +127,7 @@ const cases = {
   async 'gzip'() {
     const via = connect({ 'grpc.default_compression_algorithm': grpc.compressionAlgorithms.gzip });
     const request = 'compress me '.repeat(10000);
-    expect((await unary('Unary', request, { via })).answer.toString(), request);
+    expect((await unary('Unary', request, { via })).response.toString(), request);
     via.close();
   },
   async 'metadata'() {
@@ -149,12 +149,12 @@ const cases = {
   async 'large-message'() {
     const request = Buffer.alloc(4 * MEBIBYTE);
     for (let i = 0; i < request.length; i++) request[i] = (i * 31) >> 3;
-    expect((await unary('Unary', request)).answer.equals(request), true);
+    expect((await unary('Unary', request)).response.equals(request), true);
   },
   async 'parallel-calls'() {
     const requests = Array.from({ length: 100 }, (_, i) => Buffer.alloc(20000, i));
-    const answers = await Promise.all(requests.map((request) => unary('Unary', request)));
-    answers.forEach(({ answer }, i) => expect([i, answer.equals(requests[i])], [i, true]));
+    const responses = await Promise.all(requests.map((request) => unary('Unary', request)));
+    responses.forEach(({ response }, i) => expect([i, response.equals(requests[i])], [i, true]));
   },
   async 'unimplemented'() {
     await expectStatus(unary('Nothing', 'x'), grpc.status.UNIMPLEMENTED,
@@ -169,19 +169,19 @@ const cases = {
   },
   async 'killed-client'() {
     const before = await cancels();
-    const victim = spawn(process.execPath, [process.argv[1], target, 'hang'], { stdio: ['ignore', 'pipe', 'inherit'] });
-    await once(victim.stdout, 'data');
-    victim.kill('SIGKILL');
+    const child = spawn(process.execPath, [process.argv[1], target, 'hang'], { stdio: ['ignore', 'pipe', 'inherit'] });
+    await once(child.stdout, 'data');
+    child.kill('SIGKILL');
     await awaitCancels(before);
   },
 };
 
-function within(promise) {
+function withTimeout(promise) {
   const end = new AbortController();
-  const late = pause(PATIENCE_MILLIS, undefined, { signal: end.signal })
-    .then(() => { throw new Error('took too long'); });
-  late.catch(() => {});
-  return Promise.race([promise, late]).finally(() => end.abort());
+  const timeout = sleep(TIMEOUT_MILLIS, undefined, { signal: end.signal })
+    .then(() => { throw new Error('timed out'); });
+  timeout.catch(() => {});
+  return Promise.race([promise, timeout]).finally(() => end.abort());
 }
 
 if (process.argv[3] === 'hang') {
@@ -192,7 +192,7 @@ if (process.argv[3] === 'hang') {
   let failed = false;
   for (const [name, run] of Object.entries(cases)) {
     try {
-      await within(run());
+      await withTimeout(run());
       console.log(`ok ${name}`);
     } catch (error) {
       failed = true;

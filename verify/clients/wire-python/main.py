@@ -8,7 +8,7 @@ import time
 import grpc
 
 SERVICE = "/nightjar.test.Echo/"
-PATIENCE_SECONDS = 30
+TIMEOUT_SECONDS = 30
 MEBIBYTE = 1 << 20
 OPTIONS = [
     ("grpc.max_receive_message_length", 64 * MEBIBYTE),
@@ -19,17 +19,17 @@ target = sys.argv[1]
 channel = grpc.insecure_channel(target, options=OPTIONS)
 
 
-def unary(method, request, **more):
+def unary(method, request, **kwargs):
     path = method if method.startswith("/") else SERVICE + method
-    return channel.unary_unary(path)(request, timeout=PATIENCE_SECONDS, **more)
+    return channel.unary_unary(path)(request, timeout=TIMEOUT_SECONDS, **kwargs)
 
 
-def stream(method, requests, timeout=PATIENCE_SECONDS):
+def stream(method, requests, timeout=TIMEOUT_SECONDS):
     return channel.stream_stream(SERVICE + method)(iter(requests), timeout=timeout)
 
 
-def open_stream(method, timeout=PATIENCE_SECONDS):
-    """A stream whose request side stays open."""
+def open_stream(method, timeout=TIMEOUT_SECONDS):
+    """Opens a stream whose request side stays open."""
 
     def requests():
         while call_box and call_box[0].is_active():
@@ -62,9 +62,9 @@ def cancels():
 
 
 def await_cancels(before):
-    end = time.monotonic() + PATIENCE_SECONDS
+    end = time.monotonic() + TIMEOUT_SECONDS
     while cancels() <= before:
-        assert time.monotonic() < end, "the service never saw the cancel"
+        assert time.monotonic() < end, "the service did not observe the cancellation"
         time.sleep(0.01)
 
 
@@ -77,15 +77,15 @@ def case_empty_message():
 
 
 def case_client_stream():
-    answer = channel.stream_unary(SERVICE + "Collect")(
-        (bytes(i) for i in range(1000)), timeout=PATIENCE_SECONDS
+    response = channel.stream_unary(SERVICE + "Collect")(
+        (bytes(i) for i in range(1000)), timeout=TIMEOUT_SECONDS
     )
-    expect(answer, b"1000 499500")
+    expect(response, b"1000 499500")
 
 
 def case_server_stream_slow_reader():
     count = 0
-    for message in channel.unary_stream(SERVICE + "Repeat")(b"2000 10000", timeout=PATIENCE_SECONDS):
+    for message in channel.unary_stream(SERVICE + "Repeat")(b"2000 10000", timeout=TIMEOUT_SECONDS):
         expect((len(message), message.split(b" ")[0]), (10000, str(count).encode()))
         count += 1
         if count < 50:
@@ -131,7 +131,7 @@ def case_metadata():
         ("x-echo-bin", b"\x01"),
     ]
     call = channel.unary_unary(SERVICE + "Metadata")
-    _, outcome = call.with_call(b"x", timeout=PATIENCE_SECONDS, metadata=sent)
+    _, outcome = call.with_call(b"x", timeout=TIMEOUT_SECONDS, metadata=sent)
     for got in (outcome.initial_metadata(), outcome.trailing_metadata()):
         echoed = [(key, value) for key, value in got if key.startswith("x-echo")]
         expect(sorted(map(repr, echoed)), sorted(map(repr, sent)))
@@ -152,7 +152,7 @@ def case_large_message():
 def case_parallel_calls():
     requests = [bytes([i]) * 20000 for i in range(100)]
     call = channel.unary_unary(SERVICE + "Unary")
-    futures = [call.future(request, timeout=PATIENCE_SECONDS) for request in requests]
+    futures = [call.future(request, timeout=TIMEOUT_SECONDS) for request in requests]
     for i, future in enumerate(futures):
         expect((i, future.result() == requests[i]), (i, True))
 
@@ -183,9 +183,9 @@ def case_killed_client():
     before = cancels()
     with subprocess.Popen(
         [sys.executable, os.path.abspath(__file__), target, "hang"], stdout=subprocess.PIPE
-    ) as victim:
-        expect(victim.stdout.readline(), b"hanging\n")
-        victim.kill()
+    ) as child:
+        expect(child.stdout.readline(), b"hanging\n")
+        child.kill()
     await_cancels(before)
 
 

@@ -9,8 +9,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// watch follows all the counting keys through one watch. The versions of a key count its changes, so that each has to be
-// one more than the version before.
+// watch follows all counters with a single watch. Each event must increment its key's version by exactly one, which
+// detects both gaps and duplicates.
 type watch struct {
 	client   *clientv3.Client
 	events   clientv3.WatchChan
@@ -27,17 +27,17 @@ func newWatch(client *clientv3.Client) *watch {
 }
 
 func (w *watch) job() *job {
-	return &job{name: "watch", once: func(ctx context.Context) error {
+	return &job{name: "watch", step: func(ctx context.Context) error {
 		response, open := <-w.events
 		if !open || response.Err() != nil {
-			return broken("the watch ended: %v", response.Err())
+			return violationf("the watch ended: %v", response.Err())
 		}
 		w.mutex.Lock()
 		defer w.mutex.Unlock()
 		for _, event := range response.Events {
 			name := string(event.Kv.Key)
 			if event.Kv.Version != w.versions[name]+1 {
-				return broken("%s: version %d after %d", name, event.Kv.Version, w.versions[name])
+				return violationf("%s: version %d after %d", name, event.Kv.Version, w.versions[name])
 			}
 			w.versions[name] = event.Kv.Version
 		}
@@ -51,17 +51,17 @@ func (w *watch) version(key string) int64 {
 	return w.versions[key]
 }
 
-// saw waits until the watch has come to the end of what was written.
-func (w *watch) saw(ctx context.Context) error {
+// awaitCaughtUp waits until the watch has delivered the latest version of every counter.
+func (w *watch) awaitCaughtUp(ctx context.Context) error {
 	var errs []error
 	for i := range writers {
 		for start := time.Now(); ; time.Sleep(10 * time.Millisecond) {
-			answer, err := w.client.Get(ctx, key(i))
-			if err == nil && answer.Kvs[0].Version == w.version(key(i)) {
+			response, err := w.client.Get(ctx, key(i))
+			if err == nil && response.Kvs[0].Version == w.version(key(i)) {
 				break
 			}
-			if time.Since(start) > patience {
-				errs = append(errs, broken("%s: the watch is at version %d: %v %v", key(i), w.version(key(i)), answer, err))
+			if time.Since(start) > progressTimeout {
+				errs = append(errs, violationf("%s: the watch is at version %d: %v %v", key(i), w.version(key(i)), response, err))
 				break
 			}
 		}

@@ -16,13 +16,13 @@ import dev.nightjar.verify.driver.WatchCall;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The only test of the quick tier that meets the server as a process. */
+/** The only quick-tier test that runs the server as a separate process. */
 class SmokeTest {
     @RegisterExtension
     final FreshServer fresh = new FreshServer(ServerKind.NIGHTJAR);
 
     @Test
-    void a_write_survives_a_kill_and_reaches_a_watcher_and_the_gateway() {
+    void write_survives_kill_and_is_visible_to_watch_and_gateway() {
         ServerUnderTest server = fresh.server();
         long revision = fresh.api().put("a", "1");
         server.kill();

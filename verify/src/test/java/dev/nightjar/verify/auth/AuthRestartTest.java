@@ -22,9 +22,7 @@ import dev.nightjar.verify.driver.ServerKind;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/**
- * Users, roles and what they open, when the server comes back: from its log, or from a snapshot and what came after it.
- */
+/** Users, roles and permissions survive a restart, both by log replay and from a Raft snapshot. */
 @OnEveryServer(Members.ONE_AND_THREE)
 class AuthRestartTest {
     private static final int SNAPSHOT_WRITES = 100;
@@ -42,12 +40,12 @@ class AuthRestartTest {
                 .build();
     }
 
-    private static void assertInForce(ApiClient api) {
+    private static void assertAuthEnforced(ApiClient api) {
         ApiClient user = Accounts.logIn(api, "u");
-        Refusals.assertReads(user, "a");
-        Refusals.assertCannotRead(user, "b", "PERMISSION_DENIED: " + Refusals.DENIED);
-        assertThatThrownBy(() -> user.put("a", "1")).hasMessage("PERMISSION_DENIED: " + Refusals.DENIED);
-        Refusals.assertCannotRead(api, "a", "INVALID_ARGUMENT: etcdserver: user name is empty");
+        AuthAssertions.assertCanRead(user, "a");
+        AuthAssertions.assertCannotRead(user, "b", "PERMISSION_DENIED: " + AuthAssertions.DENIED);
+        assertThatThrownBy(() -> user.put("a", "1")).hasMessage("PERMISSION_DENIED: " + AuthAssertions.DENIED);
+        AuthAssertions.assertCannotRead(api, "a", "INVALID_ARGUMENT: etcdserver: user name is empty");
         ApiClient root = Accounts.logIn(api, Accounts.ROOT);
         assertThat(root.auth()
                         .userList(AuthUserListRequest.getDefaultInstance())
@@ -60,13 +58,13 @@ class AuthRestartTest {
     }
 
     @Test
-    void all_is_in_force_after_a_kill_and_after_a_stop() {
+    void auth_state_survives_kill_and_graceful_restart() {
         Accounts.addRole(fresh.api(), "r", Permission.Type.READ, "a", "");
         Accounts.addUser(fresh.api(), "u", "r");
         var _ = Accounts.enable(fresh.api());
         AuthStatusResponse status = status(fresh.api());
-        for (int life = 0; life < 2; life++) {
-            if (life == 0) {
+        for (int restart = 0; restart < 2; restart++) {
+            if (restart == 0) {
                 fresh.server().kill();
             } else {
                 fresh.server().terminate();
@@ -74,12 +72,12 @@ class AuthRestartTest {
             fresh.server().start();
             try (ApiClient api = new ApiClient(fresh.server().endpoint())) {
                 assertThat(status(api)).isEqualTo(status);
-                assertInForce(api);
-                // Who looks after the server needs no password.
+                assertAuthEnforced(api);
+                // The monitoring endpoints require no credentials.
                 assertThat(ServerHttp.get(fresh.server(), "/health").body()).contains("\"health\":\"true\"");
                 assertThat(ServerHttp.get(fresh.server(), "/metrics").body())
                         .contains("\netcd_debugging_auth_revision " + status.getAuthRevision() + "\n");
-                // Next time there is a snapshot, and nothing before it.
+                // Force a snapshot, so that the next restart recovers from it instead of the log.
                 ApiClient root = Accounts.logIn(api, Accounts.ROOT);
                 long last = root.hurry(3 * SNAPSHOT_WRITES, i -> ApiClient.putRequest("k" + i, ApiClient.ZERO));
                 root.compact(last);

@@ -84,11 +84,11 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Requests are authorized when they are used, and before they have any effect. */
 class AuthorizationTest {
-    private static final String INVALID = "UNAUTHENTICATED: " + Refusals.INVALID_TOKEN;
-    private static final String OLD = "INVALID_ARGUMENT: " + Refusals.OLD_REVISION;
+    private static final String INVALID_TOKEN_ERROR = "UNAUTHENTICATED: " + AuthAssertions.INVALID_TOKEN;
+    private static final String OLD_REVISION_ERROR = "INVALID_ARGUMENT: " + AuthAssertions.OLD_REVISION;
     private static final String NO_USER = "etcdserver: user name is empty";
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
-    private static final ByteString OWN = ByteString.copyFromUtf8("own");
+    private static final ByteString LOCK_NAME = ByteString.copyFromUtf8("own");
     private static final byte[] EMPTY = {};
 
     /** Every method that requires credentials and fails the call without them. */
@@ -178,32 +178,32 @@ class AuthorizationTest {
                         .build());
     }
 
-    /** A request that passes validation, as far as that precedes the authorization of a message. */
+    /** Returns a request that passes the validation that precedes authorization. */
     private static byte[] request(String method) {
-        return method.endsWith("/Txn") ? txnOfPut().build().toByteArray() : EMPTY;
+        return method.endsWith("/Txn") ? putTxn().build().toByteArray() : EMPTY;
     }
 
-    private static TxnRequest.Builder txnOfPut() {
+    private static TxnRequest.Builder putTxn() {
         return TxnRequest.newBuilder()
                 .addSuccess(RequestOp.newBuilder()
                         .setRequestPut(PutRequest.newBuilder().setKey(KEY)));
     }
 
     @Test
-    void a_user_deleted_between_headers_and_message_is_refused() throws StartFailure {
+    void user_deleted_between_headers_and_message_is_rejected() throws StartFailure {
         ApiClient anonymous = start();
         Accounts.addUser(anonymous, "admin", Accounts.ROOT);
         ApiClient root = Accounts.enable(anonymous);
         Map<String, OpenCall> calls = openAll(Accounts.logIn(anonymous, "admin"));
-        deleteUser(root, "admin"); // on the same connection, so after the headers
+        deleteUser(root, "admin"); // same connection, so this is ordered after the headers
         long index = raftIndex(root);
         calls.forEach((method, call) ->
-                assertThat(call.finish(request(method))).as(method).isEqualTo(INVALID));
+                assertThat(call.finish(request(method))).as(method).isEqualTo(INVALID_TOKEN_ERROR));
         assertThat(raftIndex(root)).isEqualTo(index);
     }
 
     @Test
-    void authentication_enabled_between_headers_and_message_applies() throws StartFailure {
+    void auth_enabled_between_headers_and_message_is_enforced() throws StartFailure {
         ApiClient anonymous = start();
         Map<String, OpenCall> calls = openAll(anonymous);
         ApiClient root = Accounts.enable(anonymous);
@@ -215,7 +215,7 @@ class AuthorizationTest {
     }
 
     @Test
-    void an_anonymous_request_is_refused_before_it_is_parsed() throws StartFailure, IOException, InterruptedException {
+    void anonymous_request_is_rejected_before_parsing() throws StartFailure, IOException, InterruptedException {
         ApiClient anonymous = start();
         var _ = Accounts.enable(anonymous);
         byte[] malformed = {0x0a, 0x7f};
@@ -234,7 +234,7 @@ class AuthorizationTest {
     }
 
     @Test
-    void a_refused_request_proposes_nothing() throws StartFailure {
+    void rejected_request_is_not_proposed() throws StartFailure {
         ApiClient anonymous = start();
         Accounts.addRole(anonymous, "reader", Permission.Type.READ, "k", "l");
         Accounts.addUser(anonymous, "u", "reader");
@@ -244,7 +244,7 @@ class AuthorizationTest {
         Map<String, MessageLite.Builder> requests = Map.of(
                 "etcdserverpb.KV/Put", PutRequest.newBuilder().setKey(KEY),
                 "etcdserverpb.KV/DeleteRange", DeleteRangeRequest.newBuilder().setKey(KEY),
-                "etcdserverpb.KV/Txn", txnOfPut(),
+                "etcdserverpb.KV/Txn", putTxn(),
                 "etcdserverpb.KV/Compact", CompactionRequest.newBuilder().setRevision(1),
                 "etcdserverpb.Maintenance/Alarm",
                         AlarmRequest.newBuilder().setAction(AlarmRequest.AlarmAction.ACTIVATE),
@@ -260,7 +260,7 @@ class AuthorizationTest {
                     .endsWith(NO_USER);
             assertThat(OpenCall.start(reader, method).finish(request))
                     .as(method)
-                    .endsWith(Refusals.DENIED);
+                    .endsWith(AuthAssertions.DENIED);
             assertThat(raftIndex(root)).as(method).isEqualTo(index);
         });
         TxnRequest.Builder nested = TxnRequest.newBuilder()
@@ -279,7 +279,7 @@ class AuthorizationTest {
     }
 
     @Test
-    void an_unauthorized_write_is_refused_before_the_quota_can_raise_an_alarm() throws StartFailure {
+    void unauthorized_write_does_not_raise_the_quota_alarm() throws StartFailure {
         ApiClient anonymous = start("quota-backend-bytes", "1000000");
         Accounts.addUser(anonymous, "u");
         ApiClient root = Accounts.enable(anonymous);
@@ -288,8 +288,8 @@ class AuthorizationTest {
         TxnRequest.Builder txn =
                 TxnRequest.newBuilder().addSuccess(RequestOp.newBuilder().setRequestPut(put));
         assertThat(OpenCall.start(anonymous, "etcdserverpb.KV/Put").finish(put)).endsWith(NO_USER);
-        assertThat(OpenCall.start(user, "etcdserverpb.KV/Put").finish(put)).endsWith(Refusals.DENIED);
-        assertThat(OpenCall.start(user, "etcdserverpb.KV/Txn").finish(txn)).endsWith(Refusals.DENIED);
+        assertThat(OpenCall.start(user, "etcdserverpb.KV/Put").finish(put)).endsWith(AuthAssertions.DENIED);
+        assertThat(OpenCall.start(user, "etcdserverpb.KV/Txn").finish(txn)).endsWith(AuthAssertions.DENIED);
         assertThat(OpenCall.start(user, "etcdserverpb.KV/Put").finish(put.clearKey()))
                 .endsWith("key is not provided");
         assertThat(root.maintenance().alarm(AlarmRequest.getDefaultInstance()).getAlarmsList())
@@ -297,31 +297,32 @@ class AuthorizationTest {
     }
 
     @Test
-    void a_deleted_user_neither_gets_the_lock_it_waited_for_nor_sees_the_next_leader() throws StartFailure {
+    void deleting_a_user_fails_its_pending_lock_and_observe_calls() throws StartFailure {
         ApiClient anonymous = start();
         Accounts.addRole(anonymous, "r", Permission.Type.READWRITE, "own/", "own0");
         Accounts.addUser(anonymous, "u", "r");
         ApiClient root = Accounts.enable(anonymous);
         ApiClient user = Accounts.logIn(anonymous, "u");
-        LockRequest lock = LockRequest.newBuilder().setName(OWN).build();
-        ByteString held = Futures.getUnchecked(root.asyncLock().lock(lock)).getKey();
-        Iterator<LeaderResponse> leaders =
-                user.election().observe(LeaderRequest.newBuilder().setName(OWN).build());
-        assertThat(leaders.next().getKv().getKey()).isEqualTo(held);
+        LockRequest lock = LockRequest.newBuilder().setName(LOCK_NAME).build();
+        ByteString holderKey = Futures.getUnchecked(root.asyncLock().lock(lock)).getKey();
+        Iterator<LeaderResponse> leaders = user.election()
+                .observe(LeaderRequest.newBuilder().setName(LOCK_NAME).build());
+        assertThat(leaders.next().getKv().getKey()).isEqualTo(holderKey);
         long revision = root.revision();
         ListenableFuture<LockResponse> waiting = user.asyncLock().lock(lock);
         Await.until("the user is in the queue", Duration.ofMinutes(1), () -> root.revision() > revision);
         deleteUser(root, "u");
-        var _ = root.delete(held.toStringUtf8());
-        assertThatThrownBy(waiting::get).cause().hasMessage(INVALID);
-        assertThatThrownBy(leaders::next).hasMessage(INVALID);
+        var _ = root.delete(holderKey.toStringUtf8());
+        assertThatThrownBy(waiting::get).cause().hasMessage(INVALID_TOKEN_ERROR);
+        assertThatThrownBy(leaders::next).hasMessage(INVALID_TOKEN_ERROR);
         assertThat(root.asyncLock().lock(lock)).succeedsWithin(Duration.ofSeconds(30));
     }
 
     @Test
-    void a_read_that_waited_for_a_slow_client_is_authorized_again() throws StartFailure {
+    void read_queued_by_backpressure_is_authorized_again() throws StartFailure {
         ApiClient anonymous = start();
-        long filled = anonymous.fill(2000, i -> ApiClient.putRequest("k" + i, ByteString.copyFrom(new byte[400])));
+        long filledRevision =
+                anonymous.fill(2000, i -> ApiClient.putRequest("k" + i, ByteString.copyFrom(new byte[400])));
         RangeRequest all = RangeRequest.newBuilder()
                 .setKey(KEY)
                 .setRangeEnd(ApiClient.ZERO)
@@ -344,10 +345,10 @@ class AuthorizationTest {
                 calls.add(call);
             }
             var _ = KVGrpc.newFutureStub(slow).put(ApiClient.putRequest("after the reads", KEY));
-            Await.until("the reads have arrived", Duration.ofMinutes(1), () -> anonymous.revision() > filled);
+            Await.until("the reads have arrived", Duration.ofMinutes(1), () -> anonymous.revision() > filledRevision);
             var _ = Accounts.enable(anonymous).put("k", "secret");
             calls.forEach(call -> call.request(2));
-            Await.until("the reads have ended", Duration.ofMinutes(1), () -> outcomes.size() == calls.size());
+            Await.until("the reads have completed", Duration.ofMinutes(1), () -> outcomes.size() == calls.size());
             assertThat(Set.copyOf(outcomes)).contains(NO_USER).isSubsetOf("k0", NO_USER);
         } finally {
             slow.shutdownNow();
@@ -372,7 +373,7 @@ class AuthorizationTest {
     }
 
     @Test
-    void a_jwt_is_revoked_for_all_methods_with_its_password_user_or_role() throws StartFailure, IOException {
+    void jwt_is_revoked_for_all_methods_by_password_user_or_role_change() throws StartFailure, IOException {
         ApiClient anonymous = startWithJwt();
         Accounts.addRole(anonymous, "r", Permission.Type.READ, "k", "");
         Accounts.addUser(anonymous, "admin", Accounts.ROOT, "r");
@@ -399,20 +400,21 @@ class AuthorizationTest {
             long index = raftIndex(admin);
             change.run();
             ApiClient current = Accounts.logIn(anonymous, "admin");
-            long changed = raftIndex(current);
-            assertThat(changed).isGreaterThan(index);
+            long indexAfterChange = raftIndex(current);
+            assertThat(indexAfterChange).isGreaterThan(index);
             openAll(admin)
                     .forEach((method, call) ->
-                            assertThat(call.finish(request(method))).as(method).endsWith(Refusals.OLD_REVISION));
+                            assertThat(call.finish(request(method))).as(method).endsWith(AuthAssertions.OLD_REVISION));
             try (WatchCall watch = WatchCall.open(admin)) {
-                Refusals.assertCannotWatch(watch, WatchCall.key("k"), "InvalidArgument", Refusals.OLD_REVISION);
+                AuthAssertions.assertCannotWatch(
+                        watch, WatchCall.key("k"), "InvalidArgument", AuthAssertions.OLD_REVISION);
             }
-            assertThat(raftIndex(current)).isEqualTo(changed);
+            assertThat(raftIndex(current)).isEqualTo(indexAfterChange);
         }
     }
 
     @Test
-    void a_restart_neither_revokes_a_jwt_nor_makes_a_revoked_one_valid() throws StartFailure, IOException {
+    void restart_preserves_jwt_validity_and_revocation() throws StartFailure, IOException {
         ApiClient anonymous = startWithJwt();
         var _ = Accounts.enable(anonymous);
         String revoked = Accounts.token(anonymous, Accounts.ROOT);
@@ -424,6 +426,6 @@ class AuthorizationTest {
         ApiClient restarted = connect();
         Accounts.addUser(restarted.withToken(valid), "after");
         assertThatThrownBy(() -> Accounts.addUser(restarted.withToken(revoked), "never"))
-                .hasMessage(OLD);
+                .hasMessage(OLD_REVISION_ERROR);
     }
 }

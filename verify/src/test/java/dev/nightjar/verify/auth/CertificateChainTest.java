@@ -61,11 +61,13 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Runs {@link ChainTable} against everything that verifies certificates, and against etcd to prove the table. */
+/**
+ * Runs {@link ChainTable} against every component that verifies certificates, and against etcd to validate the table.
+ */
 class CertificateChainTest {
     private static final int TIMEOUT_MILLIS = 60_000;
-    private static final List<Row> CLIENT_CHAINS = ChainTable.ofClients();
-    private static final List<Row> SERVER_CHAINS = ChainTable.ofServers();
+    private static final List<Row> CLIENT_CHAINS = ChainTable.clientChains();
+    private static final List<Row> SERVER_CHAINS = ChainTable.serverChains();
 
     @TempDir
     Path directory = Path.of("");
@@ -79,8 +81,8 @@ class CertificateChainTest {
 
     @ParameterizedTest(name = "{0}, JDK provider: {1}")
     @MethodSource("servers")
-    void client_and_peer_ports(ServerKind kind, boolean jdkProvider) throws Exception {
-        CertificateFiles own = new CertificateFiles(directory);
+    void client_and_peer_listeners_verify_client_chains(ServerKind kind, boolean jdkProvider) throws Exception {
+        CertificateFiles certificates = new CertificateFiles(directory);
         Path trusted = trustFile(CLIENT_CHAINS);
         int peerPort = Ports.free();
         String peerUrl = "https://127.0.0.1:" + peerPort;
@@ -90,8 +92,8 @@ class CertificateChainTest {
                 "--initial-advertise-peer-urls=" + peerUrl,
                 "--initial-cluster=verify=" + peerUrl));
         for (String prefix : List.of("--", "--peer-")) {
-            flags.add(prefix + "cert-file=" + own.certificate("server"));
-            flags.add(prefix + "key-file=" + own.key("server"));
+            flags.add(prefix + "cert-file=" + certificates.certificate("server"));
+            flags.add(prefix + "key-file=" + certificates.key("server"));
             flags.add(prefix + "trusted-ca-file=" + trusted);
             flags.add(prefix + "client-cert-auth");
         }
@@ -105,7 +107,7 @@ class CertificateChainTest {
     /** An Ed25519 key in the trust file selects the JDK provider. */
     @ParameterizedTest(name = "JDK provider: {0}")
     @ValueSource(booleans = {false, true})
-    void connections_to_peers(boolean jdkProvider) throws Exception {
+    void peer_client_verifies_server_chains(boolean jdkProvider) throws Exception {
         Path trusted = trustFile(SERVER_CHAINS);
         if (jdkProvider) {
             String ed25519 = new CertificateBuilder()
@@ -120,23 +122,23 @@ class CertificateChainTest {
         SslContext tls = TlsEndpoint.openForPages(config.peer().links()).context();
         try (EventLoops loops = EventLoops.create(1)) {
             PageClient client = new PageClient(loops, Runnable::run, 1024);
-            assertClient(SERVER_CHAINS, port -> {
-                var page = client.get(InetSocketAddress.createUnresolved("127.0.0.1", port), tls, "/version");
-                return () -> page.cancel(false);
+            assertClientVerdicts(SERVER_CHAINS, port -> {
+                var response = client.get(InetSocketAddress.createUnresolved("127.0.0.1", port), tls, "/version");
+                return () -> response.cancel(false);
             });
         }
     }
 
     @Test
-    void connections_to_a_discovery_service() throws Exception {
+    void discovery_client_verifies_server_chains() throws Exception {
         ChannelCredentials credentials = OutgoingTls.open(
                         "", "", trustFile(SERVER_CHAINS).toString(), false)
                 .credentials();
-        assertClient(SERVER_CHAINS, port -> connect("127.0.0.1", port, credentials));
+        assertClientVerdicts(SERVER_CHAINS, port -> connect("127.0.0.1", port, credentials));
     }
 
     @Test
-    void a_server_certificate_must_list_the_host_that_was_called() throws Exception {
+    void server_certificate_must_list_the_host_as_an_alternative_name() throws Exception {
         TestCertificate root = TestCertificate.ca().selfSigned();
         TestCertificate listed = TestCertificate.leaf()
                 .names(new GeneralName(GeneralName.dNSName, "LocalHost"))
@@ -148,7 +150,7 @@ class CertificateChainTest {
                 new Row("common name only", false, List.of(), List.of(commonNameOnly)));
         ChannelCredentials credentials =
                 OutgoingTls.open("", "", trustFile(rows).toString(), false).credentials();
-        assertClient(rows, port -> connect("localhost", port, credentials));
+        assertClientVerdicts(rows, port -> connect("localhost", port, credentials));
     }
 
     private static AutoCloseable connect(String host, int port, ChannelCredentials credentials) {
@@ -164,10 +166,10 @@ class CertificateChainTest {
 
     @ParameterizedTest
     @MethodSource("kinds")
-    void command_line_client(ServerKind kind) throws Exception {
-        List<Row> rows = kind.isEtcd() ? SERVER_CHAINS : ChainTable.ofServersForCtl();
+    void command_line_client_verifies_server_chains(ServerKind kind) throws Exception {
+        List<Row> rows = kind.isEtcd() ? SERVER_CHAINS : ChainTable.serverChainsForCtl();
         Path trusted = trustFile(rows);
-        assertClient(rows, port -> {
+        assertClientVerdicts(rows, port -> {
             List<String> arguments = List.of(
                     "--endpoints=https://127.0.0.1:" + port,
                     "--cacert=" + trusted,
@@ -210,22 +212,22 @@ class CertificateChainTest {
 
     @FunctionalInterface
     private interface Client {
-        /** Starts to connect and returns what stops the client. */
+        /** Starts connecting and returns a handle that stops the client. */
         AutoCloseable connect(int port) throws Exception;
     }
 
     private static void assertVerdicts(List<Row> rows, Verdict verdict) throws Exception {
-        List<String> wrong = new ArrayList<>();
+        List<String> mismatches = new ArrayList<>();
         for (Row row : rows) {
             if (verdict.accepts(row) != row.accepted()) {
-                wrong.add((row.accepted() ? "refused " : "accepted ") + row.name());
+                mismatches.add((row.accepted() ? "rejected " : "accepted ") + row.name());
             }
         }
-        assertThat(wrong).isEmpty();
+        assertThat(mismatches).isEmpty();
     }
 
     private static boolean isServed(Row row, int port, String protocol) throws Exception {
-        try (var socket = (SSLSocket) presenting(row).getSocketFactory().createSocket("127.0.0.1", port)) {
+        try (var socket = (SSLSocket) contextPresenting(row).getSocketFactory().createSocket("127.0.0.1", port)) {
             socket.setSoTimeout(TIMEOUT_MILLIS);
             socket.setTcpNoDelay(true);
             socket.setEnabledProtocols(new String[] {protocol});
@@ -233,16 +235,16 @@ class CertificateChainTest {
                 socket.getOutputStream()
                         .write("GET /version HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
                 return socket.getInputStream().read() == 'H';
-            } catch (SSLException | SocketException refused) {
+            } catch (SSLException | SocketException rejected) {
                 return false;
             }
         }
     }
 
     /** A TLS 1.3 server completes its handshake only after the client has accepted the chain. */
-    private static void assertClient(List<Row> rows, Client client) throws Exception {
+    private static void assertClientVerdicts(List<Row> rows, Client client) throws Exception {
         assertVerdicts(rows, row -> {
-            try (ServerSocket listener = presenting(row)
+            try (ServerSocket listener = contextPresenting(row)
                     .getServerSocketFactory()
                     .createServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
                 listener.setSoTimeout(TIMEOUT_MILLIS);
@@ -255,7 +257,7 @@ class CertificateChainTest {
                     try {
                         socket.startHandshake();
                         return true;
-                    } catch (SSLException | SocketException refused) {
+                    } catch (SSLException | SocketException rejected) {
                         return false;
                     }
                 }
@@ -276,7 +278,7 @@ class CertificateChainTest {
         return Files.writeString(directory.resolve("trusted.pem"), pem);
     }
 
-    private static SSLContext presenting(Row row) throws GeneralSecurityException {
+    private static SSLContext contextPresenting(Row row) throws GeneralSecurityException {
         SSLContext context = SSLContext.getInstance("TLS");
         context.init(
                 new KeyManager[] {new FixedChain(row.presented())},
@@ -285,7 +287,7 @@ class CertificateChainTest {
         return context;
     }
 
-    /** Presents a chain as it is; a key store would refuse a broken one. */
+    /** Presents a chain unvalidated; a key store would reject a broken one. */
     private record FixedChain(List<TestCertificate> chain) implements X509KeyManager {
         private static final String ALIAS = "EC";
 

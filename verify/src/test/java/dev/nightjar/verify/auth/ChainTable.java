@@ -30,29 +30,33 @@ import org.bouncycastle.asn1.x509.PolicyInformation;
 final class ChainTable {
     private static final ASN1ObjectIdentifier PRIVATE_OID = new ASN1ObjectIdentifier("1.3.6.1.4.1.32473.1");
 
-    /** @param presented what the peer sends, leaf first */
+    /**
+     * One test case.
+     *
+     * @param presented the chain that the peer sends, leaf first
+     */
     record Row(String name, boolean accepted, List<TestCertificate> trusted, List<TestCertificate> presented) {}
 
     private final List<Row> rows = new ArrayList<>();
 
     private ChainTable() {}
 
-    /** Chains that a client presents. */
-    static List<Row> ofClients() {
+    /** Returns the chains that a client presents. */
+    static List<Row> clientChains() {
         return common(KeyPurposeId.id_kp_clientAuth, KeyPurposeId.id_kp_serverAuth)
                 .withGoNameMatching()
                 .rows;
     }
 
-    /** Chains that a server presents. */
-    static List<Row> ofServers() {
+    /** Returns the chains that a server presents. */
+    static List<Row> serverChains() {
         return common(KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth)
                 .withGoNameMatching()
                 .rows;
     }
 
-    /** The same for ctl, which matches name constraints by the JDK's rules. */
-    static List<Row> ofServersForCtl() {
+    /** Returns the server chains for ctl, which matches name constraints by the JDK's rules instead of Go's. */
+    static List<Row> serverChainsForCtl() {
         return common(KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth).rows;
     }
 
@@ -67,104 +71,106 @@ final class ChainTable {
     }
 
     private void addCertificateRules(KeyPurposeId required, KeyPurposeId other) {
-        chain("plain", true, ca(), ca(), leaf());
-        everywhere("expired", false, Template::expired);
-        everywhere("not yet valid", false, Template::notYetValid);
-        everywhere("required purpose", true, c -> c.purposes(other, required));
-        everywhere("any purpose", true, c -> c.purposes(KeyPurposeId.anyExtendedKeyUsage));
-        everywhere("other purpose", false, c -> c.purposes(other));
-        everywhere("unknown purpose", false, c -> c.purposes(KeyPurposeId.getInstance(PRIVATE_OID)));
-        everywhere("unknown extension", true, c -> c.extension(PRIVATE_OID, false, DERNull.INSTANCE));
-        everywhere("unknown critical extension", false, c -> c.critical(PRIVATE_OID, DERNull.INSTANCE));
+        addChain("plain", true, ca(), ca(), leaf());
+        addAtEveryLevel("expired", false, Template::expired);
+        addAtEveryLevel("not yet valid", false, Template::notYetValid);
+        addAtEveryLevel("required purpose", true, c -> c.purposes(other, required));
+        addAtEveryLevel("any purpose", true, c -> c.purposes(KeyPurposeId.anyExtendedKeyUsage));
+        addAtEveryLevel("other purpose", false, c -> c.purposes(other));
+        addAtEveryLevel("unknown purpose", false, c -> c.purposes(KeyPurposeId.getInstance(PRIVATE_OID)));
+        addAtEveryLevel("unknown extension", true, c -> c.extension(PRIVATE_OID, false, DERNull.INSTANCE));
+        addAtEveryLevel("unknown critical extension", false, c -> c.critical(PRIVATE_OID, DERNull.INSTANCE));
         Template malformed = ca().extension(Extension.extendedKeyUsage, false, DERNull.INSTANCE);
-        chain("intermediate: malformed purposes", false, ca(), malformed, leaf());
-        chain("root: SHA-1", true, ca().digest("SHA1"), leaf());
-        chain("intermediate: SHA-1", false, ca(), ca().digest("SHA1"), leaf());
-        chain("leaf: SHA-1", false, ca(), leaf().digest("SHA1"));
-        chain("leaf: SHA-224", false, ca(), leaf().digest("SHA224"));
-        chain("leaf: SHA-512", true, ca(), leaf().digest("SHA512"));
-        chain("leaf: MD5", false, ca().rsa(1024), leaf().digest("MD5"));
-        chain("leaf: RSA-PSS", true, ca().rsa(2048).pss(), leaf().pss());
-        chain("leaf: RSA-PSS with SHA-1", false, ca().rsa(1024), leaf().pss().digest("SHA1"));
-        chain("leaf: name with underscore", true, ca(), leaf().names(dns("a_b.example")));
+        addChain("intermediate: malformed purposes", false, ca(), malformed, leaf());
+        addChain("root: SHA-1", true, ca().digest("SHA1"), leaf());
+        addChain("intermediate: SHA-1", false, ca(), ca().digest("SHA1"), leaf());
+        addChain("leaf: SHA-1", false, ca(), leaf().digest("SHA1"));
+        addChain("leaf: SHA-224", false, ca(), leaf().digest("SHA224"));
+        addChain("leaf: SHA-512", true, ca(), leaf().digest("SHA512"));
+        addChain("leaf: MD5", false, ca().rsa(1024), leaf().digest("MD5"));
+        addChain("leaf: RSA-PSS", true, ca().rsa(2048).pss(), leaf().pss());
+        addChain("leaf: RSA-PSS with SHA-1", false, ca().rsa(1024), leaf().pss().digest("SHA1"));
+        addChain("leaf: name with underscore", true, ca(), leaf().names(dns("a_b.example")));
     }
 
     private void addIssuerRules() {
-        onIssuers("not a CA", false, c -> c.critical(Extension.basicConstraints, new BasicConstraints(false)));
-        onIssuers(
+        addAtIssuerLevels("not a CA", false, c -> c.critical(Extension.basicConstraints, new BasicConstraints(false)));
+        addAtIssuerLevels(
                 "no basic constraints",
                 false,
                 c -> c.without(Extension.basicConstraints).names());
-        onIssuers("keyCertSign", true, c -> c.keyUsage(KeyUsage.keyCertSign));
-        onIssuers("no keyCertSign", false, c -> c.keyUsage(KeyUsage.digitalSignature));
-        onIssuers("RSA 1024", true, c -> c.rsa(1024));
-        onIssuers("RSA 768", false, c -> c.rsa(768));
-        chain("root: version 1", true, ca().version1(), leaf());
-        chain("intermediate: version 1", false, ca(), ca().version1(), leaf());
-        chain("root: path length 0", true, ca().pathLength(0), leaf());
-        chain("root: path length 0 exceeded", false, ca().pathLength(0), ca(), leaf());
-        chain("root: path length 1", true, ca().pathLength(1), ca(), leaf());
-        chain("root: path length 1 exceeded", false, ca().pathLength(1), ca(), ca(), leaf());
-        chain("intermediate: path length exceeded", false, ca(), ca().pathLength(0), ca(), leaf());
+        addAtIssuerLevels("keyCertSign", true, c -> c.keyUsage(KeyUsage.keyCertSign));
+        addAtIssuerLevels("no keyCertSign", false, c -> c.keyUsage(KeyUsage.digitalSignature));
+        addAtIssuerLevels("RSA 1024", true, c -> c.rsa(1024));
+        addAtIssuerLevels("RSA 768", false, c -> c.rsa(768));
+        addChain("root: version 1", true, ca().version1(), leaf());
+        addChain("intermediate: version 1", false, ca(), ca().version1(), leaf());
+        addChain("root: path length 0", true, ca().pathLength(0), leaf());
+        addChain("root: path length 0 exceeded", false, ca().pathLength(0), ca(), leaf());
+        addChain("root: path length 1", true, ca().pathLength(1), ca(), leaf());
+        addChain("root: path length 1 exceeded", false, ca().pathLength(1), ca(), ca(), leaf());
+        addChain("intermediate: path length exceeded", false, ca(), ca().pathLength(0), ca(), leaf());
         var policies = new CertificatePolicies(new PolicyInformation(PRIVATE_OID));
         Template strict = ca().critical(Extension.policyConstraints, new PolicyConstraints(BigInteger.ZERO, null))
                 .critical(Extension.certificatePolicies, policies);
-        chain("required policy", true, ca(), strict, leaf().critical(Extension.certificatePolicies, policies));
-        chain("required policy missing", false, ca(), strict, leaf());
+        addChain("required policy", true, ca(), strict, leaf().critical(Extension.certificatePolicies, policies));
+        addChain("required policy missing", false, ca(), strict, leaf());
     }
 
     private void addNameConstraints() {
-        permitted(dns("a.example"), dns("x.A.example"), true);
-        permitted(dns("a.example"), dns("x_y.a.example"), true);
-        permitted(dns("a.example"), dns("*.a.example"), true);
-        permitted(dns("a.example"), dns("xa.example"), false);
-        permitted(dns("x.a.example"), dns("*.a.example"), false);
-        permitted(dns(".a.example"), dns("x.a.example"), true);
-        permitted(dns(".a.example"), dns("a.example"), false);
-        excluded(dns("a.example"), dns("b.example"), true);
-        excluded(dns("a.example"), dns("x.a.example"), false);
-        excluded(dns(""), dns("a.example"), false);
-        permitted(ip("127.0.0.0/8"), ip("127.1.2.3"), true);
-        permitted(ip("127.0.0.0/8"), ip("10.0.0.1"), false);
-        permitted(ip("127.0.0.0/8"), ip("::1"), false);
-        excluded(ip("10.0.0.0/9"), ip("10.128.0.1"), true);
-        excluded(ip("10.0.0.0/9"), ip("10.127.0.1"), false);
+        addPermitted(dns("a.example"), dns("x.A.example"), true);
+        addPermitted(dns("a.example"), dns("x_y.a.example"), true);
+        addPermitted(dns("a.example"), dns("*.a.example"), true);
+        addPermitted(dns("a.example"), dns("xa.example"), false);
+        addPermitted(dns("x.a.example"), dns("*.a.example"), false);
+        addPermitted(dns(".a.example"), dns("x.a.example"), true);
+        addPermitted(dns(".a.example"), dns("a.example"), false);
+        addExcluded(dns("a.example"), dns("b.example"), true);
+        addExcluded(dns("a.example"), dns("x.a.example"), false);
+        addExcluded(dns(""), dns("a.example"), false);
+        addPermitted(ip("127.0.0.0/8"), ip("127.1.2.3"), true);
+        addPermitted(ip("127.0.0.0/8"), ip("10.0.0.1"), false);
+        addPermitted(ip("127.0.0.0/8"), ip("::1"), false);
+        addExcluded(ip("10.0.0.0/9"), ip("10.128.0.1"), true);
+        addExcluded(ip("10.0.0.0/9"), ip("10.127.0.1"), false);
         var onlyA = new NameConstraints(subtree(dns("a.example")), null);
         Template root = ca().critical(Extension.nameConstraints, onlyA);
-        chain("root: name of intermediate not permitted", false, root, ca().names(dns("b.example")), leaf());
+        addChain("root: name of intermediate not permitted", false, root, ca().names(dns("b.example")), leaf());
     }
 
     private ChainTable withGoNameMatching() {
-        permitted(dns("a.example"), email("x@b.example"), true); // and the common name is no DNS name
-        excluded(dns("a.example"), dns("a.example."), false);
-        excluded(dns("x.a.example"), dns("*.a.example"), false);
-        permitted(email("a.example"), email("x@y.a.example"), true);
-        permitted(email("a.example"), email("x@b.example"), false);
-        permitted(email("x@a.example"), email("x@A.example"), true);
-        permitted(email("x@a.example"), email("y@a.example"), false);
-        excluded(email("x@a.example"), email("\"x\"@a.example"), false);
-        permitted(uri("a.example"), uri("spiffe://u@x.a.example:1/y"), true);
-        permitted(uri("a.example"), uri("spiffe://b.example/a.example"), false);
-        excluded(uri("a.example"), uri("spiffe://10.0.0.1/y"), false);
-        excluded(uri("a.example"), uri("urn:x:y"), false);
+        addPermitted(dns("a.example"), email("x@b.example"), true); // the common name does not count as a DNS name
+        addExcluded(dns("a.example"), dns("a.example."), false);
+        addExcluded(dns("x.a.example"), dns("*.a.example"), false);
+        addPermitted(email("a.example"), email("x@y.a.example"), true);
+        addPermitted(email("a.example"), email("x@b.example"), false);
+        addPermitted(email("x@a.example"), email("x@A.example"), true);
+        addPermitted(email("x@a.example"), email("y@a.example"), false);
+        addExcluded(email("x@a.example"), email("\"x\"@a.example"), false);
+        addPermitted(uri("a.example"), uri("spiffe://u@x.a.example:1/y"), true);
+        addPermitted(uri("a.example"), uri("spiffe://b.example/a.example"), false);
+        addExcluded(uri("a.example"), uri("spiffe://10.0.0.1/y"), false);
+        addExcluded(uri("a.example"), uri("urn:x:y"), false);
         var onlyA = new NameConstraints(subtree(dns("a.example")), null);
         // The JDK reports no alternative names at all if it cannot parse one of them.
-        onIssuers(
+        addAtIssuerLevels(
                 "name beside a relative URI",
                 false,
                 c -> c.critical(Extension.nameConstraints, onlyA),
                 leaf().names(dns("b.example"), uri("//a.example/x")));
         var directory = new NameConstraints(subtree(new GeneralName(new X500Name("CN=root"))), null);
-        onIssuers("directory name constraint", true, c -> c.extension(Extension.nameConstraints, false, directory));
-        onIssuers("critical directory name constraint", false, c -> c.critical(Extension.nameConstraints, directory));
+        addAtIssuerLevels(
+                "directory name constraint", true, c -> c.extension(Extension.nameConstraints, false, directory));
+        addAtIssuerLevels(
+                "critical directory name constraint", false, c -> c.critical(Extension.nameConstraints, directory));
         return this;
     }
 
     private void addTrustedLeaves(KeyPurposeId other) {
-        chain("trusted leaf", true, leaf());
-        chain("trusted leaf: expired", false, leaf().expired());
-        chain("trusted leaf: other purpose", false, leaf().purposes(other));
-        chain("trusted leaf: unknown critical extension", false, leaf().critical(PRIVATE_OID, DERNull.INSTANCE));
+        addChain("trusted leaf", true, leaf());
+        addChain("trusted leaf: expired", false, leaf().expired());
+        addChain("trusted leaf: other purpose", false, leaf().purposes(other));
+        addChain("trusted leaf: unknown critical extension", false, leaf().critical(PRIVATE_OID, DERNull.INSTANCE));
         TestCertificate issued = leaf().issuedBy(ca().selfSigned());
         rows.add(new Row("trusted leaf: unknown issuer", true, List.of(issued), List.of(issued)));
         rows.add(new Row("untrusted leaf", false, List.of(), List.of(leaf().selfSigned())));
@@ -188,61 +194,62 @@ final class ChainTable {
         TestCertificate leaf = leaf().issuedBy(limited);
         rows.add(new Row("second path", true, List.of(root), List.of(leaf, limited, unlimited)));
         rows.add(new Row("missing intermediate", false, List.of(root), List.of(leaf)));
-        TestCertificate selfMade = limited.reissue().selfSigned();
-        rows.add(new Row("intermediate widened by the peer", false, List.of(root), List.of(leaf, selfMade, limited)));
+        TestCertificate selfSigned = limited.reissue().selfSigned();
+        rows.add(new Row("intermediate widened by the peer", false, List.of(root), List.of(leaf, selfSigned, limited)));
 
         TestCertificate upper = ca().issuedBy(root);
         TestCertificate lower = ca().issuedBy(upper);
-        TestCertificate stray = ca().expired().selfSigned();
-        rows.add(new Row("out of order", true, List.of(root), List.of(leaf().issuedBy(lower), stray, upper, lower)));
+        TestCertificate unrelated = ca().expired().selfSigned();
+        rows.add(
+                new Row("out of order", true, List.of(root), List.of(leaf().issuedBy(lower), unrelated, upper, lower)));
 
-        TestCertificate anchor = ca().issuedBy(stray);
+        TestCertificate anchor = ca().issuedBy(unrelated);
         rows.add(new Row("trusted intermediate", true, List.of(anchor), List.of(leaf().issuedBy(anchor))));
         TestCertificate crossSigned = old.reissue().issuedBy(root);
         rows.add(new Row("cross-signed", true, List.of(old, root), List.of(leaf().issuedBy(old), crossSigned)));
 
-        List<TestCertificate> maze = new ArrayList<>(List.of(leaf().issuedBy(stray)));
+        List<TestCertificate> ambiguousChain = new ArrayList<>(List.of(leaf().issuedBy(unrelated)));
         for (int i = 0; i < 9; i++) {
-            maze.add(ca().subject(stray.subject()).selfSigned());
+            ambiguousChain.add(ca().subject(unrelated.subject()).selfSigned());
         }
-        rows.add(new Row("factorial number of paths", false, List.of(), maze));
+        rows.add(new Row("factorial number of paths", false, List.of(), ambiguousChain));
     }
 
-    private void permitted(GeneralName constraint, GeneralName name, boolean accepted) {
-        constrained("permits " + constraint, new NameConstraints(subtree(constraint), null), name, accepted);
+    private void addPermitted(GeneralName constraint, GeneralName name, boolean accepted) {
+        addConstrained("permits " + constraint, new NameConstraints(subtree(constraint), null), name, accepted);
     }
 
-    private void excluded(GeneralName constraint, GeneralName name, boolean accepted) {
-        constrained("excludes " + constraint, new NameConstraints(null, subtree(constraint)), name, accepted);
+    private void addExcluded(GeneralName constraint, GeneralName name, boolean accepted) {
+        addConstrained("excludes " + constraint, new NameConstraints(null, subtree(constraint)), name, accepted);
     }
 
-    private void constrained(String what, NameConstraints constraints, GeneralName name, boolean accepted) {
-        onIssuers(
-                what + ", leaf has " + name,
+    private void addConstrained(String description, NameConstraints constraints, GeneralName name, boolean accepted) {
+        addAtIssuerLevels(
+                description + ", leaf has " + name,
                 accepted,
                 c -> c.critical(Extension.nameConstraints, constraints),
                 leaf().names(name));
     }
 
-    private void everywhere(String name, boolean accepted, UnaryOperator<Template> change) {
-        onIssuers(name, accepted, change);
-        chain("leaf: " + name, accepted, ca(), ca(), change.apply(leaf()));
+    private void addAtEveryLevel(String name, boolean accepted, UnaryOperator<Template> change) {
+        addAtIssuerLevels(name, accepted, change);
+        addChain("leaf: " + name, accepted, ca(), ca(), change.apply(leaf()));
     }
 
-    private void onIssuers(String name, boolean accepted, UnaryOperator<Template> change) {
-        onIssuers(name, accepted, change, leaf());
+    private void addAtIssuerLevels(String name, boolean accepted, UnaryOperator<Template> change) {
+        addAtIssuerLevels(name, accepted, change, leaf());
     }
 
-    private void onIssuers(String name, boolean accepted, UnaryOperator<Template> change, Template leaf) {
-        chain("root: " + name, accepted, change.apply(ca()), ca(), leaf);
-        chain("intermediate: " + name, accepted, ca(), change.apply(ca()), leaf);
+    private void addAtIssuerLevels(String name, boolean accepted, UnaryOperator<Template> change, Template leaf) {
+        addChain("root: " + name, accepted, change.apply(ca()), ca(), leaf);
+        addChain("intermediate: " + name, accepted, ca(), change.apply(ca()), leaf);
     }
 
     /** Adds a chain given from the root down. The root is presented only if it is also the leaf. */
-    private void chain(String name, boolean accepted, Template root, Template... below) {
+    private void addChain(String name, boolean accepted, Template root, Template... descendants) {
         TestCertificate anchor = root.selfSigned();
         List<TestCertificate> presented = new ArrayList<>();
-        for (Template next : below) {
+        for (Template next : descendants) {
             presented.addFirst(next.issuedBy(presented.isEmpty() ? anchor : presented.getFirst()));
         }
         rows.add(new Row(name, accepted, List.of(anchor), presented.isEmpty() ? List.of(anchor) : presented));

@@ -32,11 +32,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A server that asks its clients for certificates, and who gets in. */
+/** Mutual TLS and authentication by client certificate. */
 @OnEveryServer
 class ClientCertificateTest {
     @TempDir
-    Path folder = Path.of("");
+    Path directory = Path.of("");
 
     @RegisterExtension
     final FreshServer fresh;
@@ -45,60 +45,62 @@ class ClientCertificateTest {
         fresh = new FreshServer(kind, Entrance.CERTIFICATE, "--bcrypt-cost=4");
     }
 
-    private static SslContext tls(CertificateFiles trusted, @Nullable CertificateFiles shown) throws SSLException {
+    private static SslContext tls(CertificateFiles trusted, @Nullable CertificateFiles presented) throws SSLException {
         SslContextBuilder builder =
                 GrpcSslContexts.forClient().trustManager(trusted.authority().toFile());
-        if (shown != null) {
+        if (presented != null) {
             builder.keyManager(
-                    shown.certificate("client").toFile(), shown.key("client").toFile());
+                    presented.certificate("client").toFile(),
+                    presented.key("client").toFile());
         }
         return builder.build();
     }
 
-    private static void assertKeptOut(ApiClient client) {
+    private static void assertConnectionRejected(ApiClient client) {
         try (client) {
             assertThatThrownBy(() -> client.put("a", "1")).hasMessageStartingWith("UNAVAILABLE");
         }
     }
 
     @Test
-    void only_those_with_a_certificate_of_the_right_authority_get_in() throws Exception {
+    void only_certificates_from_the_trusted_ca_are_accepted() throws Exception {
         String endpoint = fresh.server().endpoint();
-        CertificateFiles right = fresh.certificates();
-        CertificateFiles stranger = new CertificateFiles(folder);
-        assertKeptOut(new ApiClient(endpoint, tls(right, null)));
-        assertKeptOut(new ApiClient(endpoint, tls(right, stranger)));
-        assertKeptOut(new ApiClient(endpoint, tls(stranger, right)));
-        assertKeptOut(new ApiClient(endpoint));
-        try (ApiClient client = new ApiClient(endpoint, tls(right, right))) {
+        CertificateFiles valid = fresh.certificates();
+        CertificateFiles untrusted = new CertificateFiles(directory);
+        assertConnectionRejected(new ApiClient(endpoint, tls(valid, null)));
+        assertConnectionRejected(new ApiClient(endpoint, tls(valid, untrusted)));
+        assertConnectionRejected(new ApiClient(endpoint, tls(untrusted, valid)));
+        assertConnectionRejected(new ApiClient(endpoint));
+        try (ApiClient client = new ApiClient(endpoint, tls(valid, valid))) {
             assertThat(client.put("a", "1")).isEqualTo(2);
         }
     }
 
     @Test
-    void a_certificate_names_the_user_unless_there_is_a_token() {
+    void certificate_identifies_the_user_unless_a_token_is_sent() {
         String endpoint = fresh.server().endpoint();
         CertificateFiles files = fresh.certificates();
-        try (ApiClient anybody = new ApiClient(endpoint, files.client("nobody"));
+        try (ApiClient anonymous = new ApiClient(endpoint, files.client("nobody"));
                 ApiClient client = new ApiClient(endpoint, files.client("u"))) {
-            Accounts.addRole(anybody, "r", Permission.Type.READ, "a", "");
-            Accounts.addUser(anybody, "u", "r");
-            ApiClient root = Accounts.enable(anybody);
-            Refusals.assertReads(client, "a");
-            Refusals.assertCannotRead(client, "b", "PERMISSION_DENIED: " + Refusals.DENIED);
-            Refusals.assertCannotRead(anybody, "a", "PERMISSION_DENIED: " + Refusals.DENIED);
-            Refusals.assertReads(root, "b");
-            Refusals.assertCannotRead(client.withToken("no"), "a", "UNAUTHENTICATED: " + Refusals.INVALID_TOKEN);
-            assertGatewayIsNobody(client);
+            Accounts.addRole(anonymous, "r", Permission.Type.READ, "a", "");
+            Accounts.addUser(anonymous, "u", "r");
+            ApiClient root = Accounts.enable(anonymous);
+            AuthAssertions.assertCanRead(client, "a");
+            AuthAssertions.assertCannotRead(client, "b", "PERMISSION_DENIED: " + AuthAssertions.DENIED);
+            AuthAssertions.assertCannotRead(anonymous, "a", "PERMISSION_DENIED: " + AuthAssertions.DENIED);
+            AuthAssertions.assertCanRead(root, "b");
+            AuthAssertions.assertCannotRead(
+                    client.withToken("no"), "a", "UNAUTHENTICATED: " + AuthAssertions.INVALID_TOKEN);
+            assertGatewayRequestIsAnonymous(client);
             try (WatchCall call = WatchCall.open(client)) {
                 assertThat(call.created(WatchCall.key("a")).getCanceled()).isFalse();
-                Refusals.assertCannotWatch(call, WatchCall.key("b"), "PermissionDenied", Refusals.DENIED);
+                AuthAssertions.assertCannotWatch(call, WatchCall.key("b"), "PermissionDenied", AuthAssertions.DENIED);
             }
         }
     }
 
-    /** Else whoever reaches a gateway could do what its certificate allows. */
-    private static void assertGatewayIsNobody(ApiClient client) {
+    /** Otherwise every client of a gateway would inherit the permissions of the gateway's certificate. */
+    private static void assertGatewayRequestIsAnonymous(ApiClient client) {
         Metadata headers = new Metadata();
         headers.put(Metadata.Key.of("grpcgateway-accept", Metadata.ASCII_STRING_MARSHALLER), "*/*");
         RangeRequest request =
@@ -110,11 +112,11 @@ class ClientCertificateTest {
     }
 
     @Test
-    void a_server_without_tls_understands_none() throws Exception {
+    void plaintext_server_rejects_tls_clients() throws Exception {
         Path directory = FreshServer.newDirectory();
         try (ServerUnderTest plain = fresh.kind().on(directory, List.of())) {
             plain.start();
-            assertKeptOut(new ApiClient(plain.endpoint(), tls(fresh.certificates(), null)));
+            assertConnectionRejected(new ApiClient(plain.endpoint(), tls(fresh.certificates(), null)));
             try (ApiClient client = new ApiClient(plain.endpoint())) {
                 assertThat(client.put("a", "1")).isEqualTo(2);
             }

@@ -37,30 +37,30 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A follower that is behind treats logins and auth changes that the leader has acknowledged as done. */
+/** A lagging follower honors the logins and auth changes that the leader has acknowledged. */
 @ParameterizedClass
 @ValueSource(strings = {"simple", "jwt"})
 class LaggingMemberTest {
     private static final Duration LAG = Duration.ofMillis(150);
 
     private final LocalCluster cluster;
-    private final int lagging;
+    private final int followerIndex;
     private final ApiClient leader;
     private final ApiClient follower;
-    private final boolean simple;
+    private final boolean simpleTokens;
 
-    LaggingMemberTest(String tokens, @TempDir Path directory) throws IOException, StartFailure {
-        simple = tokens.equals("simple");
+    LaggingMemberTest(String tokenType, @TempDir Path directory) throws IOException, StartFailure {
+        simpleTokens = tokenType.equals("simple");
         Path secret = Files.writeString(directory.resolve("secret"), "a secret of more than thirty-two bytes");
         cluster = LocalCluster.start(ClusterSettings.of(3)
                 .with("bcrypt-cost", "4")
-                .with("auth-token", simple ? tokens : "jwt,sign-method=HS256,priv-key=" + secret));
-        int leading = cluster.leader();
-        lagging = (leading + 1) % 3;
-        leader = new ApiClient(address(leading));
-        follower = new ApiClient(address(lagging));
+                .with("auth-token", simpleTokens ? tokenType : "jwt,sign-method=HS256,priv-key=" + secret));
+        int leaderIndex = cluster.leader();
+        followerIndex = (leaderIndex + 1) % 3;
+        leader = new ApiClient(address(leaderIndex));
+        follower = new ApiClient(address(followerIndex));
         var _ = follower.revision();
-        cluster.firewall().delay(leading, lagging, LAG);
+        cluster.firewall().delay(leaderIndex, followerIndex, LAG);
     }
 
     private String address(int member) {
@@ -74,29 +74,32 @@ class LaggingMemberTest {
         cluster.close();
     }
 
-    /** A new user with access to key "k", logged in at the leader. */
+    /** Creates a user with access to key "k" and returns a token issued by the leader. */
     private String newToken(ApiClient root, String name) {
         Accounts.addUser(root, name, "r");
         return Accounts.token(leader, name);
     }
 
     @Test
-    void a_new_token_works_at_once() {
+    void new_token_is_accepted_immediately() {
         Accounts.addRole(leader, "r", Permission.Type.READWRITE, "k", "");
         ApiClient root = Accounts.enable(leader);
-        // The follower does not know yet that authentication is on.
+        // The follower has not applied AuthEnable yet.
         var _ = follower.withToken(Accounts.token(leader, Accounts.ROOT)).put("k", "0");
         var _ = follower.withToken(newToken(root, "put")).put("k", "1");
-        RangeRequest local = RangeRequest.newBuilder()
+        RangeRequest serializableRange = RangeRequest.newBuilder()
                 .setKey(ByteString.copyFromUtf8("k"))
                 .setSerializable(true)
                 .build();
-        assertThat(follower.withToken(newToken(root, "range")).kv().range(local).getCount())
+        assertThat(follower.withToken(newToken(root, "range"))
+                        .kv()
+                        .range(serializableRange)
+                        .getCount())
                 .isOne();
-        assertThat(follower.withToken(newToken(root, "stream")).kv().rangeStream(local))
+        assertThat(follower.withToken(newToken(root, "stream")).kv().rangeStream(serializableRange))
                 .toIterable()
                 .hasSize(1);
-        ApiClient json = follower.with(new JsonCalls(address(lagging)));
+        ApiClient json = follower.with(new JsonCalls(address(followerIndex)));
         var _ = json.withToken(newToken(root, "json")).put("k", "2");
         try (WatchCall watch = WatchCall.open(follower.withToken(newToken(root, "watch")))) {
             for (int id = 1; id <= 3; id++) {
@@ -115,24 +118,25 @@ class LaggingMemberTest {
             assertThat(renewals.end().isOk()).isTrue();
         }
         ApiClient forged = follower.withToken("aaaaaaaaaaaaaaaa." + Long.MAX_VALUE);
-        Refusals.assertCannotRead(forged, "k", "UNAUTHENTICATED: " + Refusals.INVALID_TOKEN);
+        AuthAssertions.assertCannotRead(forged, "k", "UNAUTHENTICATED: " + AuthAssertions.INVALID_TOKEN);
     }
 
     @Test
-    void acknowledged_changes_apply_at_once() {
+    void acknowledged_auth_changes_take_effect_immediately() {
         Accounts.addUser(leader, "u");
         Accounts.addUser(leader, "admin", Accounts.ROOT);
         ApiClient root = Accounts.enable(leader);
         String token = Accounts.token(leader, "u");
         for (String key : List.of("put", "watch")) {
-            Refusals.assertReads(follower.withToken(Accounts.token(leader, Accounts.ROOT)), key); // catches up
+            AuthAssertions.assertCanRead(
+                    follower.withToken(Accounts.token(leader, Accounts.ROOT)), key); // lets the follower catch up
             Accounts.addRole(root, key, Permission.Type.READWRITE, key, "");
             var _ = root.auth()
                     .userGrantRole(AuthUserGrantRoleRequest.newBuilder()
                             .setUser("u")
                             .setRole(key)
                             .build());
-            ApiClient user = follower.withToken(simple ? token : Accounts.token(leader, "u"));
+            ApiClient user = follower.withToken(simpleTokens ? token : Accounts.token(leader, "u"));
             if (key.equals("put")) {
                 var _ = user.put(key, "1");
             } else {
@@ -144,7 +148,7 @@ class LaggingMemberTest {
         }
         for (String method : List.of("Auth/AuthDisable", "KV/Compact", "Maintenance/Snapshot", "Lease/LeaseGrant")) {
             ApiClient admin = follower.withToken(Accounts.token(leader, "admin"));
-            Refusals.assertReads(admin, "k");
+            AuthAssertions.assertCanRead(admin, "k");
             var _ = root.auth()
                     .userChangePassword(AuthUserChangePasswordRequest.newBuilder()
                             .setName("admin")
@@ -152,32 +156,32 @@ class LaggingMemberTest {
                             .build());
             assertThat(OpenCall.start(admin, "etcdserverpb." + method).finish(new byte[0]))
                     .as(method)
-                    .endsWith(simple ? Refusals.INVALID_TOKEN : Refusals.OLD_REVISION);
+                    .endsWith(simpleTokens ? AuthAssertions.INVALID_TOKEN : AuthAssertions.OLD_REVISION);
         }
         var _ = root.auth().authDisable(AuthDisableRequest.getDefaultInstance());
         var _ = follower.put("k", "anonymous");
     }
 
     @Test
-    void forged_tokens_from_the_future_are_refused_while_valid_ones_are_served() {
+    void forged_tokens_with_a_future_index_are_rejected_while_valid_ones_are_served() {
         var _ = Accounts.enable(leader);
         ApiClient root = follower.withToken(Accounts.token(leader, Accounts.ROOT));
-        Refusals.assertReads(root, "k");
+        AuthAssertions.assertCanRead(root, "k");
         ApiClient forged = follower.withToken("aaaaaaaaaaaaaaaa." + Long.MAX_VALUE);
         PutRequest put = ApiClient.putRequest("k", ByteString.EMPTY);
         List<ListenableFuture<PutResponse>> flood =
                 Stream.generate(() -> forged.asyncKv().put(put)).limit(500).toList();
         long revision = root.put("k", "v");
-        flood.forEach(call -> assertThatThrownBy(call::get).cause().hasMessageEndingWith(Refusals.INVALID_TOKEN));
+        flood.forEach(call -> assertThatThrownBy(call::get).cause().hasMessageEndingWith(AuthAssertions.INVALID_TOKEN));
         assertThat(root.revision()).isEqualTo(revision);
     }
 
     @Test
-    void a_member_without_a_quorum_still_sends_a_snapshot_and_refuses_anonymous_callers() {
+    void member_without_quorum_serves_snapshots_and_rejects_anonymous_callers() {
         var _ = Accounts.enable(leader);
         ApiClient root = follower.withToken(Accounts.token(leader, Accounts.ROOT));
-        Refusals.assertReads(root, "k");
-        cluster.firewall().isolate(lagging);
+        AuthAssertions.assertCanRead(root, "k");
+        cluster.firewall().isolate(followerIndex);
         assertThat(OpenCall.start(root, "etcdserverpb.Maintenance/Snapshot").finish(new byte[0]))
                 .isEqualTo("OK");
         assertThatThrownBy(() -> follower.put("k", "v")).hasMessageEndingWith("user name is empty");

@@ -22,11 +22,11 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** With passwords that take as long as they do by default. */
+/** Logins at the default bcrypt cost. */
 @OnEveryServer
 class LoginTest {
-    /** These take many times as long as the logins do, if nothing keeps them. */
-    private static final int MOST_CHANGES = 5000;
+    /** This many changes take far longer than the logins, unless the changes starve them. */
+    private static final int MAX_CHANGES = 5000;
 
     @RegisterExtension
     final FreshServer fresh;
@@ -36,8 +36,8 @@ class LoginTest {
     }
 
     @Test
-    void users_can_log_in_while_others_are_changed() {
-        assumeTrue(fresh.kind().isNightjar(), "on etcd a login begins anew with each change");
+    void concurrent_auth_changes_do_not_starve_logins() {
+        assumeTrue(fresh.kind().isNightjar(), "etcd retries a login after every auth change");
         ApiClient root = Accounts.enable(fresh.api());
         AuthGrpc.AuthFutureStub logins = AuthGrpc.newFutureStub(fresh.api().channel());
         AuthenticateRequest request = AuthenticateRequest.newBuilder()
@@ -46,7 +46,7 @@ class LoginTest {
                 .build();
         ListenableFuture<?> all = Futures.allAsList(
                 Stream.generate(() -> logins.authenticate(request)).limit(5).toList());
-        for (int i = 0; i < MOST_CHANGES && !all.isDone(); i++) {
+        for (int i = 0; i < MAX_CHANGES && !all.isDone(); i++) {
             Accounts.addRole(root, "role " + i, Permission.Type.READ, "a", "");
         }
         assertThat(all).succeedsWithin(Duration.ZERO);

@@ -24,7 +24,11 @@ final class OpenCall extends ClientCall.Listener<byte[]> {
         this.call = call;
     }
 
-    /** @param method the full name, such as {@code etcdserverpb.KV/Put} */
+    /**
+     * Opens a call and sends its headers.
+     *
+     * @param method the full name, such as {@code etcdserverpb.KV/Put}
+     */
     static OpenCall start(ApiClient client, String method) {
         // grpc-java sends the headers without a message only for streaming methods.
         MethodDescriptor<byte[], byte[]> streaming = MethodDescriptor.newBuilder(BytesCall.BYTES, BytesCall.BYTES)
@@ -51,12 +55,12 @@ final class OpenCall extends ClientCall.Listener<byte[]> {
 
     /** Waits for the server to end the call. */
     String status() {
-        Status end = status.join();
-        return end.isOk() ? "OK" : end.getCode() + ": " + end.getDescription();
+        Status finalStatus = status.join();
+        return finalStatus.isOk() ? "OK" : finalStatus.getCode() + ": " + finalStatus.getDescription();
     }
 
     @Override
-    public void onClose(Status end, Metadata trailers) {
-        status.complete(end);
+    public void onClose(Status finalStatus, Metadata trailers) {
+        status.complete(finalStatus);
     }
 }

@@ -25,7 +25,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** What a server writes about users: who did what, but no password. */
+/** The server logs auth operations, but never writes a plaintext password. */
 @OnEveryServer(Members.ONE)
 class PasswordSecrecyTest {
     private static final List<String> SECRETS = List.of("first-secret", "second-secret", "wrong-secret");
@@ -47,7 +47,7 @@ class PasswordSecrecyTest {
     }
 
     @Test
-    void the_log_tells_of_users_and_neither_it_nor_a_file_has_a_password() throws IOException {
+    void auth_operations_are_logged_and_no_password_reaches_log_or_disk() throws IOException {
         ApiClient root = Accounts.enable(fresh.api());
         var _ = root.auth()
                 .userAdd(AuthUserAddRequest.newBuilder()
@@ -61,7 +61,7 @@ class PasswordSecrecyTest {
                         .setPassword(SECRETS.get(1))
                         .build());
         assertThatThrownBy(() -> logIn(root, SECRETS.get(2))).hasMessageStartingWith("INVALID_ARGUMENT");
-        Refusals.assertCannotRead(root.withToken(token), "a", "UNAUTHENTICATED: " + Refusals.INVALID_TOKEN);
+        AuthAssertions.assertCannotRead(root.withToken(token), "a", "UNAUTHENTICATED: " + AuthAssertions.INVALID_TOKEN);
         fresh.server().terminate();
         assertThat(Files.readString(fresh.server().logFile()))
                 .contains("enabled authentication", "added a user", "changed a password of a user")

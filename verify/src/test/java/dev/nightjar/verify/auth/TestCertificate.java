@@ -43,18 +43,18 @@ record TestCertificate(X509Certificate certificate, KeyPair keys) {
     private static final Provider PROVIDER = new BouncyCastleProvider();
     private static final AtomicLong SERIALS = new AtomicLong();
 
-    /** A CA with a unique subject. */
+    /** Returns a template for a CA with a unique subject. */
     static Template ca() {
         return new Template("CN=ca-" + SERIALS.incrementAndGet())
                 .critical(Extension.basicConstraints, new BasicConstraints(true));
     }
 
-    /** A leaf for the user root and the loopback address. */
+    /** Returns a template for a leaf with the common name "root" and the loopback address. */
     static Template leaf() {
         return new Template("CN=root").names();
     }
 
-    /** A CA with the subject and key of this certificate. */
+    /** Returns a template for a CA with the subject and key of this certificate. */
     Template reissue() {
         Template template = ca();
         template.subject = subject();
@@ -136,7 +136,7 @@ record TestCertificate(X509Certificate certificate, KeyPair keys) {
             return critical(Extension.basicConstraints, new BasicConstraints(length));
         }
 
-        /** Sets the alternative names: these and the loopback address. */
+        /** Sets the subject alternative names to the loopback address and the given names. */
         Template names(GeneralName... names) {
             GeneralName[] all = new GeneralName[names.length + 1];
             all[0] = LOOPBACK;

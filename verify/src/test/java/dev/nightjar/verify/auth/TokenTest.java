@@ -27,10 +27,10 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** What becomes of a token, and of a watch that was made with it, when something happens to its user. */
+/** How changes to a user affect its simple tokens and the watches created with them. */
 @OnEveryServer(Members.ONE_AND_THREE)
 class TokenTest {
-    private static final String UNAUTHENTICATED = "UNAUTHENTICATED: " + Refusals.INVALID_TOKEN;
+    private static final String UNAUTHENTICATED = "UNAUTHENTICATED: " + AuthAssertions.INVALID_TOKEN;
 
     @RegisterExtension
     final FreshServer fresh;
@@ -39,14 +39,14 @@ class TokenTest {
         fresh = new FreshServer(kind, "--bcrypt-cost=4");
     }
 
-    /** User u may read a. Returns root. */
-    private ApiClient enable() {
+    /** Enables authentication with a user "u" that can read key "a", and returns a root client. */
+    private ApiClient enableAuth() {
         Accounts.addRole(fresh.api(), "r", Permission.Type.READ, "a", "");
         Accounts.addUser(fresh.api(), "u", "r");
         return Accounts.enable(fresh.api());
     }
 
-    private static void delete(ApiClient root, String user) {
+    private static void deleteUser(ApiClient root, String user) {
         var _ = root.auth()
                 .userDelete(AuthUserDeleteRequest.newBuilder().setName(user).build());
     }
@@ -60,21 +60,21 @@ class TokenTest {
     }
 
     @Test
-    void it_ends_with_the_password() {
-        ApiClient root = enable();
+    void password_change_invalidates_tokens() {
+        ApiClient root = enableAuth();
         ApiClient user = Accounts.logIn(fresh.api(), "u");
-        ApiClient again = Accounts.logIn(fresh.api(), "u");
-        Refusals.assertReads(user, "a");
+        ApiClient secondSession = Accounts.logIn(fresh.api(), "u");
+        AuthAssertions.assertCanRead(user, "a");
         changePassword(root, "u");
-        Refusals.assertCannotRead(user, "a", UNAUTHENTICATED);
-        Refusals.assertCannotRead(again, "a", UNAUTHENTICATED);
-        Refusals.assertReads(root, "a");
-        Refusals.assertReads(Accounts.logIn(fresh.api(), "u"), "a");
+        AuthAssertions.assertCannotRead(user, "a", UNAUTHENTICATED);
+        AuthAssertions.assertCannotRead(secondSession, "a", UNAUTHENTICATED);
+        AuthAssertions.assertCanRead(root, "a");
+        AuthAssertions.assertCanRead(Accounts.logIn(fresh.api(), "u"), "a");
     }
 
     @Test
-    void a_login_that_a_change_of_the_password_overtakes_is_of_no_use() throws InterruptedException {
-        ApiClient root = enable();
+    void login_racing_with_a_password_change_yields_no_valid_token() throws InterruptedException {
+        ApiClient root = enableAuth();
         AuthGrpc.AuthFutureStub logins = AuthGrpc.newFutureStub(fresh.api().channel());
         String password = "u";
         for (int round = 0; round < 3; round++) {
@@ -82,15 +82,15 @@ class TokenTest {
                     .setName("u")
                     .setPassword(password)
                     .build();
-            List<ListenableFuture<AuthenticateResponse>> answers = Stream.generate(() -> logins.authenticate(request))
+            List<ListenableFuture<AuthenticateResponse>> responses = Stream.generate(() -> logins.authenticate(request))
                     .limit(20)
                     .toList();
             password = "changed " + round;
             changePassword(root, password);
-            for (ListenableFuture<AuthenticateResponse> answer : answers) {
+            for (ListenableFuture<AuthenticateResponse> response : responses) {
                 try {
-                    String token = answer.get().getToken();
-                    Refusals.assertCannotRead(fresh.api().withToken(token), "a", UNAUTHENTICATED);
+                    String token = response.get().getToken();
+                    AuthAssertions.assertCannotRead(fresh.api().withToken(token), "a", UNAUTHENTICATED);
                 } catch (ExecutionException e) {
                     assertThat(e).hasMessageContaining("etcdserver: authentication failed");
                 }
@@ -99,28 +99,28 @@ class TokenTest {
     }
 
     @Test
-    void it_ends_with_the_user_and_does_not_come_back_with_another_of_the_name() {
-        ApiClient root = enable();
+    void token_of_a_deleted_user_stays_invalid_when_the_user_is_recreated() {
+        ApiClient root = enableAuth();
         ApiClient user = Accounts.logIn(fresh.api(), "u");
-        delete(root, "u");
-        Refusals.assertCannotRead(user, "a", UNAUTHENTICATED);
+        deleteUser(root, "u");
+        AuthAssertions.assertCannotRead(user, "a", UNAUTHENTICATED);
         Accounts.addUser(root, "u", "r");
-        Refusals.assertCannotRead(user, "a", UNAUTHENTICATED);
+        AuthAssertions.assertCannotRead(user, "a", UNAUTHENTICATED);
     }
 
     @Test
-    void a_watch_outlives_its_user_and_authentication() {
-        ApiClient root = enable();
+    void watch_survives_deleting_its_user_and_disabling_auth() {
+        ApiClient root = enableAuth();
         try (WatchCall call = WatchCall.open(Accounts.logIn(fresh.api(), "u"))) {
             var _ = call.created(WatchCall.key("a"));
-            delete(root, "u");
-            Refusals.assertCannotWatch(call, WatchCall.key("a"), "Unauthenticated", Refusals.INVALID_TOKEN);
+            deleteUser(root, "u");
+            AuthAssertions.assertCannotWatch(call, WatchCall.key("a"), "Unauthenticated", AuthAssertions.INVALID_TOKEN);
             long deleted = root.put("a", "1");
             assertThat(call.next().getEvents(0).getKv().getModRevision()).isEqualTo(deleted);
             var _ = root.auth().authDisable(AuthDisableRequest.getDefaultInstance());
             long disabled = fresh.api().put("a", "2");
             assertThat(call.next().getEvents(0).getKv().getModRevision()).isEqualTo(disabled);
-            // Whatever the token was, nobody asks for it any more.
+            // With authentication disabled, the invalid token is ignored.
             var _ = call.created(WatchCall.key("b"));
             fresh.server().kill();
             fresh.server().start();
@@ -138,23 +138,24 @@ class TokenTest {
     }
 
     @Test
-    void a_stream_goes_on_after_a_watch_that_the_user_may_not_have() {
-        ApiClient root = enable();
+    void stream_stays_usable_after_a_denied_watch() {
+        ApiClient root = enableAuth();
         try (WatchCall call = WatchCall.open(Accounts.logIn(fresh.api(), "u"))) {
-            Refusals.assertCannotWatch(call, WatchCall.key("b"), "PermissionDenied", Refusals.DENIED);
-            Refusals.assertCannotWatch(call, WatchCall.prefix("a"), "PermissionDenied", Refusals.DENIED);
-            Refusals.assertCannotWatch(call, WatchCall.everything(), "PermissionDenied", Refusals.DENIED);
-            Refusals.assertCannotWatch(
-                    call, WatchCall.key("a").setRangeEnd(ApiClient.ZERO), "PermissionDenied", Refusals.DENIED);
-            Refusals.assertCannotWatch(call, WatchCall.key(""), "PermissionDenied", Refusals.DENIED);
-            Refusals.assertCannotWatch(
-                    call, WatchCall.key("").setRangeEnd(ApiClient.ZERO), "PermissionDenied", Refusals.DENIED);
+            AuthAssertions.assertCannotWatch(call, WatchCall.key("b"), "PermissionDenied", AuthAssertions.DENIED);
+            AuthAssertions.assertCannotWatch(call, WatchCall.prefix("a"), "PermissionDenied", AuthAssertions.DENIED);
+            AuthAssertions.assertCannotWatch(call, WatchCall.everything(), "PermissionDenied", AuthAssertions.DENIED);
+            AuthAssertions.assertCannotWatch(
+                    call, WatchCall.key("a").setRangeEnd(ApiClient.ZERO), "PermissionDenied", AuthAssertions.DENIED);
+            AuthAssertions.assertCannotWatch(call, WatchCall.key(""), "PermissionDenied", AuthAssertions.DENIED);
+            AuthAssertions.assertCannotWatch(
+                    call, WatchCall.key("").setRangeEnd(ApiClient.ZERO), "PermissionDenied", AuthAssertions.DENIED);
             assertThat(call.created(WatchCall.key("a")).getCanceled()).isFalse();
             long revision = root.put("a", "1");
             assertThat(call.next().getEvents(0).getKv().getModRevision()).isEqualTo(revision);
         }
         try (WatchCall call = WatchCall.open(fresh.api())) {
-            Refusals.assertCannotWatch(call, WatchCall.key("a"), "InvalidArgument", "etcdserver: user name is empty");
+            AuthAssertions.assertCannotWatch(
+                    call, WatchCall.key("a"), "InvalidArgument", "etcdserver: user name is empty");
         }
     }
 }

@@ -25,15 +25,15 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Files and directories that Nightjar creates are owner-only. Needs a umask that would allow more, such as 022. */
 class FileModesTest {
-    private static final Duration LIMIT = Duration.ofMinutes(2);
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     @TempDir
     Path directory = Path.of("");
 
     @Test
-    void members_backups_and_restores_are_owner_only() throws IOException {
+    void member_backup_and_restore_files_are_owner_only() throws IOException {
         for (String name : List.of("m0/data", "m0/raft-log", "m1/data", "restored")) {
-            share(Files.createDirectories(directory.resolve(name)));
+            makeWorldReadable(Files.createDirectories(directory.resolve(name)));
         }
         // Paths are relative to the working directory of each member.
         String[] flags = {
@@ -45,26 +45,26 @@ class FileModesTest {
         };
         Path backup = directory.resolve("backup.db");
         try (Cluster cluster = Cluster.start(ServerKind.NIGHTJAR, directory, 1, flags)) {
-            Await.until("a Raft snapshot", LIMIT, () -> cluster.api(0).put("k", "v") > 100 && hasSnapshot("m0"));
+            Await.until("a Raft snapshot", TIMEOUT, () -> cluster.api(0).put("k", "v") > 100 && hasSnapshot("m0"));
             var _ = cluster.addLearner();
-            Await.until("a snapshot from the leader", LIMIT, () -> hasSnapshot("m1"));
+            Await.until("a snapshot from the leader", TIMEOUT, () -> hasSnapshot("m1"));
             save(cluster.server(0).endpoint(), backup);
             var _ = cluster.server(1).terminate();
             var _ = cluster.server(0).terminate();
         }
-        var _ = Snapshots.nightjar(
+        var _ = Snapshots.runNightjar(
                 "restore",
                 backup.toString(),
                 "--data-dir=" + directory.resolve("restored"),
                 "--wal-dir=" + directory.resolve("restored-log"));
 
-        assertThat(sharedPaths("m0/data", "m0/raft-log", "m0/logs", "m1/data", "m1/raft-log", "m1/logs"))
+        assertThat(nonPrivatePaths("m0/data", "m0/raft-log", "m0/logs", "m1/data", "m1/raft-log", "m1/logs"))
                 .containsExactly("m0/data", "m0/raft-log", "m1/data");
-        assertThat(sharedPaths("backup.db", "restored", "restored-log")).containsExactly("restored");
+        assertThat(nonPrivatePaths("backup.db", "restored", "restored-log")).containsExactly("restored");
     }
 
     @Test
-    void files_of_an_earlier_version_are_restricted_at_start() throws IOException {
+    void files_of_an_earlier_version_are_restricted_at_startup() throws IOException {
         try (ServerUnderTest server = ServerKind.NIGHTJAR.on(directory, List.of("--wal-dir=raft-log"))) {
             server.start();
             var _ = server.terminate();
@@ -72,19 +72,19 @@ class FileModesTest {
             Files.createDirectory(directory.resolve("raft-log/lost+found"));
             Files.createSymbolicLink(server.dataDirectory().resolve("snap/link"), server.logFile());
             for (Path path : walk("data", "raft-log", "server.log")) {
-                share(path);
+                makeWorldReadable(path);
             }
             server.start();
             var _ = server.terminate();
         }
-        assertThat(sharedPaths("data", "raft-log", "server.log"))
+        assertThat(nonPrivatePaths("data", "raft-log", "server.log"))
                 .containsExactly("data", "data/notes", "raft-log", "raft-log/lost+found", "server.log");
     }
 
     private static void save(String endpoint, Path file) {
         var _ = Commands.run(
                 Path.of("."),
-                LIMIT,
+                TIMEOUT,
                 List.of(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "-cp",
@@ -101,20 +101,20 @@ class FileModesTest {
         return names != null && Stream.of(names).anyMatch(name -> name.matches("snapshot_\\d\\d+"));
     }
 
-    private static void share(Path path) throws IOException {
+    private static void makeWorldReadable(Path path) throws IOException {
         Files.setPosixFilePermissions(
                 path, PosixFilePermissions.fromString(Files.isDirectory(path) ? "rwxr-xr-x" : "rw-r--r--"));
     }
 
-    private List<String> sharedPaths(String... roots) throws IOException {
-        List<String> shared = new ArrayList<>();
+    private List<String> nonPrivatePaths(String... roots) throws IOException {
+        List<String> nonPrivate = new ArrayList<>();
         for (Path path : walk(roots)) {
             String mode = PosixFilePermissions.toString(Files.getPosixFilePermissions(path));
             if (!mode.equals(Files.isDirectory(path) ? "rwx------" : "rw-------")) {
-                shared.add(directory.relativize(path).toString());
+                nonPrivate.add(directory.relativize(path).toString());
             }
         }
-        return shared;
+        return nonPrivate;
     }
 
     private List<Path> walk(String... roots) throws IOException {

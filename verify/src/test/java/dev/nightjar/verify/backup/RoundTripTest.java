@@ -32,10 +32,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** From etcd to Nightjar and back, by etcd's own tools: nobody can tell the difference but by the server's name. */
+/** Migrates a store from etcd to Nightjar and back with etcd's own tools, and compares the data at each step. */
 @Tag("go")
 class RoundTripTest {
-    /** {@code -Dnightjar.keys} makes the store larger. */
+    /** Override with {@code -Dnightjar.keys} to test a larger store. */
     private static final int OTHER_KEYS = Integer.getInteger("nightjar.keys", 1000);
 
     private static final int PUTS = 120;
@@ -45,7 +45,7 @@ class RoundTripTest {
     private Path directory;
 
     @BeforeEach
-    void make() throws IOException {
+    void createDirectory() throws IOException {
         directory = FreshServer.newDirectory();
     }
 
@@ -56,16 +56,16 @@ class RoundTripTest {
         FreshServer.deleteTree(directory);
     }
 
-    /** A server that has not been started. */
-    private ServerUnderTest server(ServerKind kind, String name) {
-        ServerUnderTest server = kind.on(directory.resolve(name), List.of());
-        servers.add(server);
-        return server;
+    /** Creates a server without starting it. */
+    private ServerUnderTest newServer(ServerKind kind, String name) {
+        ServerUnderTest newServer = kind.on(directory.resolve(name), List.of());
+        servers.add(newServer);
+        return newServer;
     }
 
-    private ApiClient start(ServerUnderTest server) {
-        server.start();
-        ApiClient client = new ApiClient(server.endpoint());
+    private ApiClient start(ServerUnderTest newServer) {
+        newServer.start();
+        ApiClient client = new ApiClient(newServer.endpoint());
         clients.add(client);
         return client;
     }
@@ -98,8 +98,8 @@ class RoundTripTest {
         }
     }
 
-    private static void requireWriterLoggedIn(ApiClient anybody) {
-        ApiClient writer = Accounts.logIn(anybody, "writer");
+    private static void assertWriterPermissions(ApiClient anonymous) {
+        ApiClient writer = Accounts.logIn(anonymous, "writer");
         assertThat(writer.put("open", "value")).isPositive();
         assertThatThrownBy(() -> writer.put("shut", "value"))
                 .isInstanceOf(StatusRuntimeException.class)
@@ -107,19 +107,19 @@ class RoundTripTest {
     }
 
     @Test
-    void a_store_goes_from_etcd_to_nightjar_and_back_with_all_that_it_holds() {
-        ServerUnderTest first = server(ServerKind.ETCD, "first");
-        ApiClient anybody = start(first);
-        var _ = anybody.fill(
+    void store_survives_a_round_trip_from_etcd_to_nightjar_and_back() {
+        ServerUnderTest first = newServer(ServerKind.ETCD, "first");
+        ApiClient anonymous = start(first);
+        var _ = anonymous.fill(
                 OTHER_KEYS, i -> ApiClient.putRequest("other/" + i, ByteString.copyFromUtf8("value " + i)));
-        write(anybody, 0, anybody.grant(3600));
-        Accounts.addRole(anybody, "some", Permission.Type.READWRITE, "o", "p");
-        Accounts.addUser(anybody, "writer", "some");
-        ApiClient root = Accounts.enable(anybody);
+        write(anonymous, 0, anonymous.grant(3600));
+        Accounts.addRole(anonymous, "some", Permission.Type.READWRITE, "o", "p");
+        Accounts.addUser(anonymous, "writer", "some");
+        ApiClient root = Accounts.enable(anonymous);
         long compacted = root.revision() - PUTS / 2;
         root.compact(compacted);
         write(root, PUTS, root.grant(7200));
-        List<String> before = Content.of(root, compacted);
+        List<String> before = StoreDump.of(root, compacted);
         var _ = Snapshots.run(
                 Peers.etcdctl(),
                 "--endpoints=" + first.endpoint(),
@@ -129,18 +129,18 @@ class RoundTripTest {
                 file("a.db"));
         first.close();
 
-        ServerUnderTest second = server(ServerKind.NIGHTJAR, "second");
-        assertThat(Snapshots.nightjar("restore", file("a.db"), "--data-dir=" + second.dataDirectory()))
+        ServerUnderTest second = newServer(ServerKind.NIGHTJAR, "second");
+        assertThat(Snapshots.runNightjar("restore", file("a.db"), "--data-dir=" + second.dataDirectory()))
                 .contains("at revision ");
-        anybody = start(second);
-        root = Accounts.logIn(anybody, Accounts.ROOT);
-        Content.requireEqual(Content.of(root, compacted), before);
-        requireWriterLoggedIn(anybody);
+        anonymous = start(second);
+        root = Accounts.logIn(anonymous, Accounts.ROOT);
+        StoreDump.assertEqual(StoreDump.of(root, compacted), before);
+        assertWriterPermissions(anonymous);
         write(root, 2 * PUTS, root.grant(900));
         compacted = root.revision() - PUTS / 2;
         root.compact(compacted);
         write(root, 3 * PUTS, 0);
-        before = Content.of(root, compacted);
+        before = StoreDump.of(root, compacted);
         var _ = Snapshots.run(
                 Peers.etcdctl(),
                 "--endpoints=" + second.endpoint(),
@@ -149,43 +149,43 @@ class RoundTripTest {
                 "save",
                 file("b.db"));
         second.close();
-        requireEtcdServes(before, compacted);
+        assertEtcdRestores(before, compacted);
     }
 
-    /** What the second snapshot holds. */
-    private void requireEtcdServes(List<String> before, long compacted) {
-        for (String form : List.of("simple", "json", "table")) {
-            assertThat(Snapshots.nightjar("status", file("b.db"), "-w", form))
-                    .isEqualTo(Snapshots.run(Peers.etcdutl(), "snapshot", "status", file("b.db"), "-w", form));
+    /** Restores Nightjar's snapshot into etcd and compares the data. */
+    private void assertEtcdRestores(List<String> before, long compacted) {
+        for (String format : List.of("simple", "json", "table")) {
+            assertThat(Snapshots.runNightjar("status", file("b.db"), "-w", format))
+                    .isEqualTo(Snapshots.run(Peers.etcdutl(), "snapshot", "status", file("b.db"), "-w", format));
         }
-        ServerUnderTest third = server(ServerKind.ETCD, "third");
+        ServerUnderTest third = newServer(ServerKind.ETCD, "third");
         var _ = Snapshots.run(
                 Peers.etcdutl(), "snapshot", "restore", file("b.db"), "--data-dir=" + third.dataDirectory());
-        ApiClient anybody = start(third);
-        ApiClient root = Accounts.logIn(anybody, Accounts.ROOT);
-        Content.requireEqual(Content.of(root, compacted), before);
-        requireWriterLoggedIn(anybody);
-        // Takes most of the pages apart that came out of the snapshot.
+        ApiClient anonymous = start(third);
+        ApiClient root = Accounts.logIn(anonymous, Accounts.ROOT);
+        StoreDump.assertEqual(StoreDump.of(root, compacted), before);
+        assertWriterPermissions(anonymous);
+        // Makes etcd rewrite most of the bbolt pages that came from the snapshot.
         write(root, 4 * PUTS, 0);
-        long later = root.revision() - PUTS / 2;
-        root.compact(later);
-        List<String> content = Content.of(root, later);
+        long laterCompacted = root.revision() - PUTS / 2;
+        root.compact(laterCompacted);
+        List<String> dump = StoreDump.of(root, laterCompacted);
         var _ = root.maintenance().defragment(DefragmentRequest.getDefaultInstance());
-        Content.requireEqual(Content.of(root, later), content);
+        StoreDump.assertEqual(StoreDump.of(root, laterCompacted), dump);
     }
 
     @Test
-    void a_copy_of_etcds_database_and_a_raised_revision_are_the_same_on_both() {
-        ServerUnderTest first = server(ServerKind.ETCD, "first");
+    void restoring_an_etcd_database_with_a_revision_bump_matches_etcd() {
+        ServerUnderTest first = newServer(ServerKind.ETCD, "first");
         ApiClient api = start(first);
         write(api, 0, 0);
-        long old = api.revision();
+        long originalRevision = api.revision();
         var _ = first.terminate();
 
         String database = first.dataDirectory().resolve("member/snap/db").toString();
         String[] flags = {"--skip-hash-check", "--bump-revision=1000", "--mark-compacted"};
-        ServerUnderTest etcd = server(ServerKind.ETCD, "etcd");
-        ServerUnderTest nightjar = server(ServerKind.NIGHTJAR, "nightjar");
+        ServerUnderTest etcd = newServer(ServerKind.ETCD, "etcd");
+        ServerUnderTest nightjar = newServer(ServerKind.NIGHTJAR, "nightjar");
         var _ = Snapshots.run(
                 Peers.etcdutl(),
                 "snapshot",
@@ -195,20 +195,20 @@ class RoundTripTest {
                 flags[0],
                 flags[1],
                 flags[2]);
-        var _ = Snapshots.nightjar(
+        var _ = Snapshots.runNightjar(
                 "restore", database, "--data-dir=" + nightjar.dataDirectory(), flags[0], flags[1], flags[2]);
-        List<List<String>> contents = new ArrayList<>();
+        List<List<String>> dumps = new ArrayList<>();
         for (ServerUnderTest restored : List.of(etcd, nightjar)) {
             ApiClient client = start(restored);
-            assertThat(client.revision()).isEqualTo(old + 1000);
+            assertThat(client.revision()).isEqualTo(originalRevision + 1000);
             try (WatchCall watch = WatchCall.open(client)) {
-                watch.create(WatchCall.everything().setStartRevision(old));
-                WatchResponse end = watch.until(WatchResponse::getCanceled).getLast();
-                assertThat(end.getCompactRevision()).isEqualTo(old + 1000);
+                watch.create(WatchCall.everything().setStartRevision(originalRevision));
+                WatchResponse canceled = watch.until(WatchResponse::getCanceled).getLast();
+                assertThat(canceled.getCompactRevision()).isEqualTo(originalRevision + 1000);
             }
             write(client, PUTS, 0);
-            contents.add(Content.of(client, old + 1000));
+            dumps.add(StoreDump.of(client, originalRevision + 1000));
         }
-        Content.requireEqual(contents.getLast(), contents.getFirst());
+        StoreDump.assertEqual(dumps.getLast(), dumps.getFirst());
     }
 }

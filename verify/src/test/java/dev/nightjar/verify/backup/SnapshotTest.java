@@ -22,11 +22,11 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The messages of {@code Maintenance.Snapshot}. */
+/** The response stream of {@code Maintenance.Snapshot}. */
 @OnEveryServer
 class SnapshotTest {
-    private static final int CHUNK = 32 << 10;
-    private static final int SECTOR = 512;
+    private static final int CHUNK_BYTES = 32 << 10;
+    private static final int SECTOR_BYTES = 512;
 
     @RegisterExtension
     final FreshServer fresh;
@@ -42,20 +42,20 @@ class SnapshotTest {
     }
 
     @Test
-    void a_snapshot_is_a_file_in_pieces_and_its_checksum() throws Exception {
+    void snapshot_is_streamed_in_chunks_followed_by_its_checksum() throws Exception {
         ByteString value = ByteString.copyFrom(new byte[5000]);
         var _ = fresh.api().fill(100, i -> ApiClient.putRequest("key" + i, value));
         List<SnapshotResponse> messages = snapshot(fresh.api());
-        List<SnapshotResponse> pieces = messages.subList(0, messages.size() - 1);
-        long size = pieces.stream().mapToLong(piece -> piece.getBlob().size()).sum();
-        assertThat(size).isGreaterThan(500_000).matches(bytes -> bytes % SECTOR == 0);
+        List<SnapshotResponse> chunks = messages.subList(0, messages.size() - 1);
+        long size = chunks.stream().mapToLong(chunk -> chunk.getBlob().size()).sum();
+        assertThat(size).isGreaterThan(500_000).matches(bytes -> bytes % SECTOR_BYTES == 0);
         MessageDigest digest = MessageDigest.getInstance("SHA-256");
-        long left = size;
-        for (SnapshotResponse piece : pieces) {
-            left -= piece.getBlob().size();
-            assertThat(piece.getBlob().size()).isEqualTo(left > 0 ? CHUNK : (size - 1) % CHUNK + 1);
-            assertThat(piece.getRemainingBytes()).isEqualTo(left);
-            digest.update(piece.getBlob().toByteArray());
+        long remaining = size;
+        for (SnapshotResponse chunk : chunks) {
+            remaining -= chunk.getBlob().size();
+            assertThat(chunk.getBlob().size()).isEqualTo(remaining > 0 ? CHUNK_BYTES : (size - 1) % CHUNK_BYTES + 1);
+            assertThat(chunk.getRemainingBytes()).isEqualTo(remaining);
+            digest.update(chunk.getBlob().toByteArray());
         }
         assertThat(messages.getLast().getBlob().toByteArray()).isEqualTo(digest.digest());
         assertThat(messages).allMatch(message -> message.getVersion().equals("3.7.0") && !message.hasHeader());
@@ -64,12 +64,12 @@ class SnapshotTest {
     }
 
     @Test
-    void only_root_gets_one_where_users_count() {
-        Accounts.addUser(fresh.api(), "somebody");
+    void snapshot_requires_root_when_auth_is_enabled() {
+        Accounts.addUser(fresh.api(), "user");
         ApiClient root = Accounts.enable(fresh.api());
         assertThat(snapshot(root)).isNotEmpty();
-        ApiClient somebody = Accounts.logIn(fresh.api(), "somebody");
-        assertThatThrownBy(() -> snapshot(somebody)).hasMessage("PERMISSION_DENIED: etcdserver: permission denied");
+        ApiClient user = Accounts.logIn(fresh.api(), "user");
+        assertThatThrownBy(() -> snapshot(user)).hasMessage("PERMISSION_DENIED: etcdserver: permission denied");
         assertThatThrownBy(() -> snapshot(fresh.api())).hasMessage("INVALID_ARGUMENT: etcdserver: user name is empty");
     }
 }

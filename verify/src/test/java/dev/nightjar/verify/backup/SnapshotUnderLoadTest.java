@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A snapshot is of one revision, while writes, deletes, leases and compactions go on. */
+/** Snapshots taken during concurrent writes, lease revocations and compactions. */
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 class SnapshotUnderLoadTest {
     private static final int PAIRS = 3000;
@@ -46,7 +46,7 @@ class SnapshotUnderLoadTest {
                 .setLease(lease);
     }
 
-    /** Both keys of a pair are written or deleted together, and both hang on the lease. */
+    /** Writes pairs of keys. Both keys of a pair share a transaction and a lease, so they change atomically. */
     private void write(int number) {
         ApiClient api = fresh.api();
         long lease = api.grant(600);
@@ -65,7 +65,7 @@ class SnapshotUnderLoadTest {
     }
 
     @Test
-    void a_snapshot_is_of_one_moment() {
+    void snapshot_is_consistent_at_a_single_revision() {
         AtomicBoolean stopped = new AtomicBoolean();
         CompletableFuture<Integer> writer = CompletableFuture.supplyAsync(() -> {
             int number = 1;
@@ -81,10 +81,10 @@ class SnapshotUnderLoadTest {
         for (int i = 0; i < SNAPSHOTS; i++) {
             Path file = Snapshots.save(fresh.api(), directory.resolveSibling("snapshot" + i));
             try (ServerUnderTest restored = ServerKind.NIGHTJAR.on(directory.resolve("" + i), List.of())) {
-                var _ = Snapshots.nightjar("restore", file.toString(), "--data-dir=" + restored.dataDirectory());
+                var _ = Snapshots.runNightjar("restore", file.toString(), "--data-dir=" + restored.dataDirectory());
                 restored.start();
                 try (ApiClient api = new ApiClient(restored.endpoint())) {
-                    requireWhole(api);
+                    assertConsistent(api);
                 }
             }
         }
@@ -92,34 +92,34 @@ class SnapshotUnderLoadTest {
         assertThat(writer.join()).isPositive();
     }
 
-    private static Iterator<SnapshotResponse> begin(ApiClient api) {
-        Iterator<SnapshotResponse> pieces = api.maintenance().snapshot(SnapshotRequest.getDefaultInstance());
-        assertThat(pieces.next().getRemainingBytes()).isPositive();
-        return pieces;
+    private static Iterator<SnapshotResponse> startSnapshot(ApiClient api) {
+        Iterator<SnapshotResponse> chunks = api.maintenance().snapshot(SnapshotRequest.getDefaultInstance());
+        assertThat(chunks.next().getRemainingBytes()).isPositive();
+        return chunks;
     }
 
     @Test
-    void a_fifth_at_a_time_is_refused_until_one_ends() {
+    void fifth_concurrent_snapshot_is_rejected_until_one_completes() {
         ByteString value = ByteString.copyFrom(new byte[10_000]);
         var _ = fresh.api().fill(1000, i -> ApiClient.putRequest("key" + i, value));
         Path file = fresh.server().dataDirectory().resolveSibling("fifth");
         try (ApiClient slow = new ApiClient(fresh.server().endpoint());
-                ApiClient other = new ApiClient(fresh.server().endpoint())) {
+                ApiClient otherClient = new ApiClient(fresh.server().endpoint())) {
             for (int i = 0; i < 3; i++) {
-                var _ = begin(slow);
+                var _ = startSnapshot(slow);
             }
-            Iterator<SnapshotResponse> fourth = begin(other);
+            Iterator<SnapshotResponse> fourth = startSnapshot(otherClient);
             assertThatThrownBy(() -> Snapshots.save(fresh.api(), file))
                     .hasMessage("RESOURCE_EXHAUSTED: etcdserver: too many requests");
 
             fourth.forEachRemaining(
-                    piece -> assertThat(piece.getBlob().isEmpty()).isFalse());
+                    chunk -> assertThat(chunk.getBlob().isEmpty()).isFalse());
 
             assertThat(Snapshots.save(fresh.api(), file)).isNotEmptyFile();
         }
     }
 
-    private static List<KeyValue> all(ApiClient api, String prefix) {
+    private static List<KeyValue> getPrefix(ApiClient api, String prefix) {
         ByteString from = ByteString.copyFromUtf8(prefix);
         return api.kv()
                 .range(RangeRequest.newBuilder()
@@ -129,20 +129,20 @@ class SnapshotUnderLoadTest {
                 .getKvsList();
     }
 
-    private static void requireWhole(ApiClient api) {
-        List<KeyValue> ones = all(api, "a/");
-        List<KeyValue> others = all(api, "b/");
-        assertThat(ones).isNotEmpty().hasSameSizeAs(others);
-        for (int i = 0; i < ones.size(); i++) {
-            KeyValue one = ones.get(i);
-            KeyValue other = others.get(i);
-            assertThat(one.getKey().substring(1)).isEqualTo(other.getKey().substring(1));
-            assertThat(one.getValue()).isEqualTo(other.getValue());
-            assertThat(one.getModRevision()).isEqualTo(other.getModRevision());
-            assertThat(one.getLease()).isEqualTo(other.getLease());
+    private static void assertConsistent(ApiClient api) {
+        List<KeyValue> aKeys = getPrefix(api, "a/");
+        List<KeyValue> bKeys = getPrefix(api, "b/");
+        assertThat(aKeys).isNotEmpty().hasSameSizeAs(bKeys);
+        for (int i = 0; i < aKeys.size(); i++) {
+            KeyValue a = aKeys.get(i);
+            KeyValue b = bKeys.get(i);
+            assertThat(a.getKey().substring(1)).isEqualTo(b.getKey().substring(1));
+            assertThat(a.getValue()).isEqualTo(b.getValue());
+            assertThat(a.getModRevision()).isEqualTo(b.getModRevision());
+            assertThat(a.getLease()).isEqualTo(b.getLease());
         }
-        // Ends all leases: a key whose lease was missing would stay for ever.
-        ones.stream()
+        // Revoke all leases: a key whose lease is missing from the snapshot would never expire.
+        aKeys.stream()
                 .mapToLong(KeyValue::getLease)
                 .distinct()
                 .forEach(lease -> assertThat(api.lease()
@@ -152,6 +152,6 @@ class SnapshotUnderLoadTest {
                                 .getHeader()
                                 .getRevision())
                         .isPositive());
-        assertThat(all(api, "a/")).isEmpty();
+        assertThat(getPrefix(api, "a/")).isEmpty();
     }
 }

@@ -22,13 +22,13 @@ import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 
-/** Snapshots, saved and restored; stateless. */
+/** Helpers to save and restore snapshots. */
 final class Snapshots {
-    private static final Duration LIMIT = Duration.ofMinutes(5);
+    private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
     private Snapshots() {}
 
-    /** Saves what a server sends. */
+    /** Streams a snapshot from the server into a file. */
     static Path save(ApiClient api, Path file) {
         try (OutputStream out = Files.newOutputStream(file)) {
             Iterator<SnapshotResponse> messages = api.maintenance().snapshot(SnapshotRequest.getDefaultInstance());
@@ -41,18 +41,18 @@ final class Snapshots {
         }
     }
 
-    /** Runs a program of etcd's that must succeed. */
+    /** Runs an etcd tool, which must succeed, and returns its output. */
     static String run(Path program, String... arguments) {
         List<String> command = new ArrayList<>(List.of(program.toString()));
         command.addAll(Arrays.asList(arguments));
-        return Commands.run(Path.of("."), LIMIT, command);
+        return Commands.run(Path.of("."), TIMEOUT, command);
     }
 
-    /** Runs {@code nightjar snapshot}, which must succeed. */
-    static String nightjar(String... arguments) {
-        List<String> words = new ArrayList<>(List.of("snapshot"));
-        words.addAll(Arrays.asList(arguments));
-        Commands.Result result = NightjarProcess.run(LIMIT, words.toArray(String[]::new));
+    /** Runs {@code runNightjar snapshot}, which must succeed, and returns its output. */
+    static String runNightjar(String... arguments) {
+        List<String> command = new ArrayList<>(List.of("snapshot"));
+        command.addAll(Arrays.asList(arguments));
+        Commands.Result result = NightjarProcess.run(TIMEOUT, command.toArray(String[]::new));
         assertThat(result.exitCode()).as(result.errors()).isZero();
         return result.output();
     }

@@ -9,16 +9,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.verify.driver.Commands;
 import java.util.List;
 
-/** What a client program reported: a line for each step, {@code ok NAME} or {@code FAIL NAME reason}; stateless. */
+/** Checks the output of a client program: one line per step, {@code ok NAME} or {@code FAIL NAME reason}. */
 final class ClientSteps {
     private ClientSteps() {}
 
-    /** The program must have done exactly these steps, all of them well. */
+    /** Asserts that the program ran exactly these steps and that all succeeded. */
     static void assertAllOk(Commands.Result result, String... names) {
         List<String> expected =
                 List.of(names).stream().map(name -> "ok " + name).toList();
-        List<String> got = result.output().lines().toList();
-        assertThat(got).as(() -> "standard error: " + result.errors()).isEqualTo(expected);
+        List<String> actual = result.output().lines().toList();
+        assertThat(actual).as(() -> "standard error: " + result.errors()).isEqualTo(expected);
         assertThat(result.exitCode()).isZero();
     }
 }

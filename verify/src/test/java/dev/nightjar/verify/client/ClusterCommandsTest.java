@@ -30,22 +30,22 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** What an operator asks of three members, with etcdctl and with the client of this project: both print the same. */
+/** Runs operator commands against three members and checks that etcdctl and Nightjar's ctl print the same output. */
 @OnEveryServer(Members.ONE)
 @Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
 class ClusterCommandsTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
-    private static final Pattern ADDED = Pattern.compile("Member +([0-9a-f]+) added");
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final Pattern MEMBER_ADDED = Pattern.compile("Member +([0-9a-f]+) added");
 
     private final Path directory;
     private final Cluster cluster;
-    private final String all;
+    private final String endpoints;
 
     ClusterCommandsTest(ServerKind kind) throws IOException {
         directory = FreshServer.newDirectory();
         cluster = Cluster.start(kind, directory, 3);
-        all = IntStream.range(0, 3)
+        endpoints = IntStream.range(0, 3)
                 .mapToObj(member -> cluster.server(member).endpoint())
                 .collect(Collectors.joining(","));
     }
@@ -56,48 +56,49 @@ class ClusterCommandsTest {
         FreshServer.deleteTree(directory);
     }
 
-    /** Without what differs from run to run: times, ports, ids and the order of the members, which is that of the ids. */
-    private static String usual(String text) {
+    /** Masks what varies between runs: durations, ports, IDs and member names (members are listed in ID order). */
+    private static String normalize(String text) {
         return text.replaceAll("took(\"?[ =:]+\"?)[0-9.]+(µs|ms|s)", "took$1TIME")
                 .replaceAll("127\\.0\\.0\\.1:[0-9]+", "HOST")
                 .replaceAll("\\b[0-9a-f]{14,16}\\b", "ID")
-                .replaceAll(" +ID", " ID") // short ones are padded with spaces
+                .replaceAll(" +ID", " ID") // short IDs are padded with spaces
                 .replaceAll("\\bm[0-2]\\b", "NAME");
     }
 
-    private String run(ClusterTool tool, String... words) {
-        Commands.Result result = tool.attempt(all, words);
+    private String run(ClusterTool tool, String... arguments) {
+        Commands.Result result = tool.attempt(endpoints, arguments);
         assertThat(result.exitCode())
-                .as(() -> tool + " " + String.join(" ", words) + "\n" + result.errors())
+                .as(() -> tool + " " + String.join(" ", arguments) + "\n" + result.errors())
                 .isZero();
         return result.output();
     }
 
-    /** Both tools print the same, once nothing changes between them; returns it. */
-    private String same(String... words) {
+    /** Retries until both tools print the same normalized output, and returns it. */
+    private String awaitSameOutput(String... arguments) {
         String[] last = {""};
-        Await.until("the same from both: " + String.join(" ", words), PATIENCE, () -> {
-            last[0] = usual(run(ClusterTool.ETCDCTL, words));
-            return last[0].equals(usual(run(ClusterTool.NIGHTJAR_CTL, words)));
+        Await.until("both tools print the same output for: " + String.join(" ", arguments), TIMEOUT, () -> {
+            last[0] = normalize(run(ClusterTool.ETCDCTL, arguments));
+            return last[0].equals(normalize(run(ClusterTool.NIGHTJAR_CTL, arguments)));
         });
         return last[0];
     }
 
     @Test
-    void questions_about_all_members() {
+    void cluster_wide_commands_print_the_same_output() {
         cluster.api(0).put("key", "value");
         cluster.awaitAgreement();
-        assertThat(same("member", "list")).isEqualTo("ID, started, NAME, http://HOST, http://HOST, false\n".repeat(3));
+        assertThat(awaitSameOutput("member", "list"))
+                .isEqualTo("ID, started, NAME, http://HOST, http://HOST, false\n".repeat(3));
         for (String format : List.of("simple", "json", "fields", "table")) {
-            var _ = same("member", "list", "-w", format);
-            var _ = same("endpoint", "status", "--cluster", "-w", format);
-            var _ = same("endpoint", "hashkv", "--cluster", "-w", format);
+            var _ = awaitSameOutput("member", "list", "-w", format);
+            var _ = awaitSameOutput("endpoint", "status", "--cluster", "-w", format);
+            var _ = awaitSameOutput("endpoint", "hashkv", "--cluster", "-w", format);
         }
-        assertThat(same("endpoint", "health", "--cluster"))
+        assertThat(awaitSameOutput("endpoint", "health", "--cluster"))
                 .isEqualTo("http://HOST is healthy: successfully committed proposal: took = TIME\n".repeat(3));
-        assertThat(same("defrag", "--cluster"))
+        assertThat(awaitSameOutput("defrag", "--cluster"))
                 .isEqualTo("Finished defragmenting etcd member[http://HOST]. took TIME\n".repeat(3));
-        assertThat(same("alarm", "list")).isEmpty();
+        assertThat(awaitSameOutput("alarm", "list")).isEmpty();
         String follower = cluster.server((cluster.leader() + 1) % 3).endpoint();
         for (ClusterTool tool : ClusterTool.values()) {
             Path file = directory.resolve(tool + ".db");
@@ -109,12 +110,12 @@ class ClusterCommandsTest {
     }
 
     @Test
-    void members_come_and_go() {
-        for (String member : all.split(",", -1)) { // each one judges by its own connections
-            Await.until("members that have been connected for long enough", PATIENCE, () -> {
+    void member_add_promote_update_and_remove() {
+        for (String member : endpoints.split(",", -1)) { // each member checks its own peer connections
+            Await.until("the member accepts membership changes", TIMEOUT, () -> {
                 Commands.Result added =
                         ClusterTool.ETCDCTL.attempt(member, "member", "add", "x", "--peer-urls=http://x:1");
-                Matcher id = ADDED.matcher(added.output());
+                Matcher id = MEMBER_ADDED.matcher(added.output());
                 return id.find()
                         && !run(ClusterTool.ETCDCTL, "member", "remove", id.group(1))
                                 .isEmpty();
@@ -122,15 +123,15 @@ class ClusterCommandsTest {
         }
         for (ClusterTool tool : ClusterTool.values()) {
             String added = run(tool, "member", "add", "x", "--peer-urls=http://x:1,http://y:1", "--learner");
-            Matcher id = ADDED.matcher(added);
+            Matcher id = MEMBER_ADDED.matcher(added);
             assertThat(id.find()).isTrue();
             String list = run(tool, "member", "list");
-            Commands.Result promoted = tool.attempt(all, "member", "promote", id.group(1));
+            Commands.Result promoted = tool.attempt(endpoints, "member", "promote", id.group(1));
             String updated = run(tool, "member", "update", id.group(1), "--peer-urls=http://z:1");
             String removed = run(tool, "member", "remove", id.group(1));
-            Commands.Result again = tool.attempt(all, "member", "remove", id.group(1));
+            Commands.Result removedAgain = tool.attempt(endpoints, "member", "remove", id.group(1));
 
-            assertThat(usual(added).replaceAll("=\"[^\"]*x=http://x:1,x=http://y:1[^\"]*\"", "=ALL"))
+            assertThat(normalize(added).replaceAll("=\"[^\"]*x=http://x:1,x=http://y:1[^\"]*\"", "=ALL"))
                     .isEqualTo("""
                     Member ID added as learner to cluster ID
 
@@ -139,19 +140,19 @@ class ClusterCommandsTest {
                     ETCD_INITIAL_ADVERTISE_PEER_URLS="http://x:1,http://y:1"
                     ETCD_INITIAL_CLUSTER_STATE="existing"
                     """);
-            assertThat(usual(list)).contains("ID, unstarted, , http://x:1,http://y:1, , true\n");
+            assertThat(normalize(list)).contains("ID, unstarted, , http://x:1,http://y:1, , true\n");
             assertThat(promoted.errors())
                     .contains("etcdserver: can only promote a learner member which is in sync with leader");
-            assertThat(usual(updated + removed)).isEqualTo("""
+            assertThat(normalize(updated + removed)).isEqualTo("""
                     Member ID updated in cluster ID
                     Member ID removed from cluster ID
                     """);
-            assertThat(again.errors()).contains("etcdserver: member not found");
+            assertThat(removedAgain.errors()).contains("etcdserver: member not found");
         }
     }
 
     @Test
-    void leadership_locks_and_leases_between_members() throws Exception {
+    void move_leader_and_lock_work_across_members() throws Exception {
         for (ClusterTool tool : ClusterTool.values()) {
             int leader = cluster.leader();
             int next = (leader + 1) % 3;
@@ -165,17 +166,17 @@ class ClusterCommandsTest {
                             + "\n");
             assertThat(cluster.leader()).isEqualTo(next);
         }
-        String[] hosts = all.split(",", -1);
+        String[] hosts = endpoints.split(",", -1);
         Process holder = new ProcessBuilder(Peers.etcdctl().toString(), "--endpoints=" + hosts[0], "lock", "name")
                 .redirectErrorStream(true)
                 .start();
         try {
-            var _ = new ProcessOutput(holder, directory.resolve("lock.log")).awaitLines(1, PATIENCE);
+            var _ = new ProcessOutput(holder, directory.resolve("lock.log")).awaitLines(1, TIMEOUT);
             CompletableFuture<Commands.Result> waiting = CompletableFuture.supplyAsync(
                     () -> ClusterTool.NIGHTJAR_CTL.attempt(hosts[1], "lock", "name", "--", "true"));
             Await.until(
-                    "another one in the queue",
-                    PATIENCE,
+                    "a second key in the lock queue",
+                    TIMEOUT,
                     () -> run(ClusterTool.ETCDCTL, "get", "name/", "--prefix", "--keys-only")
                                     .lines()
                                     .filter(line -> !line.isEmpty())
@@ -183,7 +184,7 @@ class ClusterCommandsTest {
                             == 2);
             assertThat(waiting).isNotDone();
             var _ = holder.toHandle().destroy();
-            assertThat(waiting.get(PATIENCE.toSeconds(), TimeUnit.SECONDS).exitCode())
+            assertThat(waiting.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS).exitCode())
                     .isZero();
         } finally {
             holder.destroyForcibly();
@@ -191,11 +192,11 @@ class ClusterCommandsTest {
     }
 
     @Test
-    void checks_under_load_leave_nothing_behind() {
-        String speed = ClusterTool.NIGHTJAR_CTL
-                .attempt(all, "check", "perf", "--duration=1s", "--auto-compact", "--auto-defrag")
+    void check_perf_and_check_datascale_leave_no_keys() {
+        String perfOutput = ClusterTool.NIGHTJAR_CTL
+                .attempt(endpoints, "check", "perf", "--duration=1s", "--auto-compact", "--auto-defrag")
                 .output();
-        assertThat(speed).contains("Compacted with revision", "Throughput", "lowest request took", "Stddev");
+        assertThat(perfOutput).contains("Compacted with revision", "Throughput", "lowest request took", "Stddev");
         assertThat(run(ClusterTool.NIGHTJAR_CTL, "check", "datascale"))
                 .contains("[10000 key-value pairs, 1024 bytes per key-value, 50 concurrent clients]")
                 .contains("PASS: Approximate system memory used : ");

@@ -19,21 +19,21 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 
-/** The command line clients that an operator may use; stateless, any thread. */
+/** The command-line clients under test. Thread-safe. */
 enum ClusterTool {
-    /** etcd's own. */
+    /** etcdctl, run as a child process. */
     ETCDCTL {
         @Override
-        Commands.Result attempt(String endpoints, String... words) {
+        Commands.Result attempt(String endpoints, String... arguments) {
             List<String> command = new ArrayList<>(List.of(Peers.etcdctl().toString(), "--endpoints=" + endpoints));
-            command.addAll(List.of(words));
-            return Commands.attempt(ToolCache.module(), LIMIT, command, Map.of());
+            command.addAll(List.of(arguments));
+            return Commands.attempt(ToolCache.module(), TIMEOUT, command, Map.of());
         }
     },
-    /** That of this project, in this process. */
+    /** Nightjar's ctl, run in this JVM. */
     NIGHTJAR_CTL {
         @Override
-        Commands.Result attempt(String endpoints, String... words) {
+        Commands.Result attempt(String endpoints, String... arguments) {
             ByteArrayOutputStream output = new ByteArrayOutputStream();
             ByteArrayOutputStream errors = new ByteArrayOutputStream();
             Console console = new Console(
@@ -42,18 +42,18 @@ enum ClusterTool {
                     new PrintStream(output, false, StandardCharsets.UTF_8),
                     new PrintStream(errors, false, StandardCharsets.UTF_8),
                     System::nanoTime,
-                    // The client's own pace, as for its users; no test waits by it.
+                    // Real sleeps, as in production; tests do not rely on them for synchronization.
                     pause -> LockSupport.parkNanos(pause.toNanos()),
                     () -> "",
                     action -> {});
-            int exitCode = Ctl.run(words, console);
+            int exitCode = Ctl.run(arguments, console);
             return new Commands.Result(
                     exitCode, output.toString(StandardCharsets.UTF_8), errors.toString(StandardCharsets.UTF_8));
         }
     };
 
-    private static final Duration LIMIT = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    /** Runs a command to its end, however that comes. */
-    abstract Commands.Result attempt(String endpoints, String... words);
+    /** Runs a command and returns its result, whether or not it succeeds. */
+    abstract Commands.Result attempt(String endpoints, String... arguments);
 }

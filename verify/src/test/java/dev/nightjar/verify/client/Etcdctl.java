@@ -20,12 +20,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** etcdctl, called by one user of a server; owned by the test's thread. */
+/** Runs etcdctl against a server as a given user. Confined to the test thread. */
 final class Etcdctl {
-    private static final Duration LIMIT = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    /** Whom no server knows; a server that asks for certificates wants even those to have a name. */
-    private static final String NOBODY = "nobody";
+    /** A user that does not exist. With client certificate authentication, even an anonymous client needs a name. */
+    private static final String UNKNOWN_USER = "nobody";
 
     private final FreshServer fresh;
     private final String user;
@@ -38,30 +38,30 @@ final class Etcdctl {
     }
 
     static Etcdctl anonymous(FreshServer fresh) {
-        return new Etcdctl(fresh, NOBODY, "");
+        return new Etcdctl(fresh, UNKNOWN_USER, "");
     }
 
-    /** A user whose password is the name. */
+    /** Returns a client for a user whose password equals its name. */
     Etcdctl as(String name) {
         return as(name, name);
     }
 
-    Etcdctl as(String name, String itsPassword) {
-        return new Etcdctl(fresh, name, itsPassword);
+    Etcdctl as(String name, String userPassword) {
+        return new Etcdctl(fresh, name, userPassword);
     }
 
-    /** What a call prints that must succeed. */
+    /** Runs a command that must succeed and returns its standard output. */
     String run(String... arguments) {
-        return succeed(arguments).output();
+        return runSuccessfully(arguments).output();
     }
 
-    /** Everything that a call prints which must succeed. */
+    /** Runs a command that must succeed and returns its standard error and standard output. */
     String runWithLog(String... arguments) {
-        Commands.Result result = succeed(arguments);
+        Commands.Result result = runSuccessfully(arguments);
         return result.errors() + result.output();
     }
 
-    private Commands.Result succeed(String... arguments) {
+    private Commands.Result runSuccessfully(String... arguments) {
         Commands.Result result = attempt(arguments);
         assertThat(result.exitCode())
                 .as(() -> String.join(" ", arguments) + "\n" + result.errors())
@@ -69,22 +69,22 @@ final class Etcdctl {
         return result;
     }
 
-    /** Everything that a call prints which must fail. */
-    String fail(String... arguments) {
+    /** Runs a command that must fail and returns its standard error and standard output. */
+    String runExpectingFailure(String... arguments) {
         Commands.Result result = attempt(arguments);
         assertThat(result.exitCode()).as(() -> String.join(" ", arguments)).isNotZero();
         return result.errors() + result.output();
     }
 
     Commands.Result attempt(String... arguments) {
-        return Commands.attempt(ToolCache.module(), LIMIT, command(arguments), Map.of());
+        return Commands.attempt(ToolCache.module(), TIMEOUT, command(arguments), Map.of());
     }
 
-    /** What a call prints that reads a file as its standard input and must succeed. */
+    /** Like {@link #run}, with standard input redirected from a file. */
     String runWithInput(Path input, String... arguments) {
         List<String> command = new ArrayList<>(List.of("sh", "-c", "exec \"$@\" < \"$0\"", input.toString()));
         command.addAll(command(arguments));
-        return Commands.run(ToolCache.module(), LIMIT, command);
+        return Commands.run(ToolCache.module(), TIMEOUT, command);
     }
 
     private List<String> command(String... arguments) {
@@ -108,12 +108,12 @@ final class Etcdctl {
         return command;
     }
 
-    /** Starts a call that does not end by itself. */
+    /** Starts a long-running command, such as {@code watch}. */
     Running start(String... arguments) throws IOException {
         return new Running(arguments);
     }
 
-    /** An etcdctl that does not end by itself. */
+    /** A running etcdctl process. */
     final class Running implements AutoCloseable {
         private final Process process;
         private final ProcessOutput output;
@@ -126,17 +126,17 @@ final class Etcdctl {
                     process, fresh.server().logFile().resolveSibling("etcdctl-" + process.pid() + ".log"));
         }
 
-        void type(String line) throws IOException {
+        void writeLine(String line) throws IOException {
             process.outputWriter().append(line).append('\n').flush();
         }
 
-        /** Waits until so many lines have come and returns all. */
-        List<String> lines(int count) {
-            return output.awaitLines(count, LIMIT);
+        /** Waits for at least {@code count} lines of output and returns all lines so far. */
+        List<String> awaitLines(int count) {
+            return output.awaitLines(count, TIMEOUT);
         }
 
-        /** Asks the program to end, as somebody at a terminal does. */
-        void interrupt() {
+        /** Sends SIGTERM. */
+        void terminate() {
             var _ = process.toHandle().destroy();
         }
 

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** What etcdctl 3.7.3 tells about the only member, and how others join it; {@link ClusterCommandsTest} asks three. */
+/** etcdctl's endpoint and member commands against a single member. {@link ClusterCommandsTest} covers three members. */
 @OnEveryServer(Members.ONE)
 @Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
@@ -71,7 +71,7 @@ class EtcdctlMemberTest {
     }
 
     @Test
-    void members_come_and_go() {
+    void member_add_promote_update_and_remove() {
         String self = ctl.run("member", "list");
         String added = ctl.run("member", "add", "new", "--learner", "--peer-urls=http://127.0.0.1:1");
         assertThat(added)
@@ -83,7 +83,7 @@ class EtcdctlMemberTest {
                 .containsExactlyInAnyOrder(self.strip(), id + ", unstarted, , http://127.0.0.1:1, , true");
         assertThat(ctl.run("member", "list", "-w", "fields"))
                 .contains("\"Name\" : \"\"\n\"PeerURL\" : \"http://127.0.0.1:1\"\n\"IsLearner\" : true\n");
-        assertThat(ctl.fail("member", "promote", id))
+        assertThat(ctl.runExpectingFailure("member", "promote", id))
                 .contains("Error: etcdserver: can only promote a learner member which is in sync with leader");
         assertThat(ctl.run("member", "update", id, "--peer-urls=http://127.0.0.1:2"))
                 .matches("Member +" + id + " updated in cluster +[0-9a-f]+\n");
@@ -92,6 +92,6 @@ class EtcdctlMemberTest {
         assertThat(removed.getAsJsonArray("members")).hasSize(1);
         assertThat(removed.getAsJsonObject("header").has("revision")).isFalse();
         assertThat(ctl.run("member", "list")).isEqualTo(self);
-        assertThat(ctl.fail("member", "remove", id)).contains("Error: etcdserver: member not found");
+        assertThat(ctl.runExpectingFailure("member", "remove", id)).contains("Error: etcdserver: member not found");
     }
 }

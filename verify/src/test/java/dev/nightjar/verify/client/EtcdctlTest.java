@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** etcdctl 3.7.3 as users call it, and what it prints. */
+/** Runs etcdctl 3.7.3 and checks its output. */
 @OnEveryServer
 @Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
@@ -73,17 +73,17 @@ class EtcdctlTest {
     @Test
     void get_as_json() {
         var _ = ctl.run("put", "k", "v");
-        JsonObject answer =
+        JsonObject response =
                 JsonParser.parseString(ctl.run("get", "k", "-w", "json")).getAsJsonObject();
-        JsonObject header = answer.getAsJsonObject("header");
+        JsonObject header = response.getAsJsonObject("header");
         assertThat(header.get("revision").getAsLong()).isEqualTo(2);
         assertThat(header.get("cluster_id").getAsBigInteger()).isPositive();
         assertThat(header.get("member_id").getAsBigInteger()).isPositive();
         assertThat(header.get("raft_term").getAsLong()).isPositive();
-        assertThat(answer.get("kvs").toString())
+        assertThat(response.get("kvs").toString())
                 .isEqualTo(
                         "[{\"key\":\"aw==\",\"create_revision\":2,\"mod_revision\":2,\"version\":1,\"value\":\"dg==\"}]");
-        assertThat(answer.get("count").getAsLong()).isEqualTo(1);
+        assertThat(response.get("count").getAsLong()).isEqualTo(1);
     }
 
     @Test
@@ -111,36 +111,36 @@ class EtcdctlTest {
         var _ = ctl.run("put", "w", "2");
         var _ = ctl.run("del", "w");
         try (Etcdctl.Running watch = ctl.start("watch", "w", "--rev=2", "--prev-kv")) {
-            assertThat(watch.lines(13))
+            assertThat(watch.awaitLines(13))
                     .containsExactly("PUT", "w", "1", "PUT", "w", "1", "w", "2", "DELETE", "w", "2", "w", "");
             var _ = ctl.run("put", "w", "3");
-            assertThat(watch.lines(16)).endsWith("PUT", "w", "3");
+            assertThat(watch.awaitLines(16)).endsWith("PUT", "w", "3");
         }
     }
 
-    /** Commands run beside the printing of events, so that only what is printed is certain, not in which order. */
+    /** Commands run concurrently with the printing of events, so the order of the lines is undefined. */
     @Test
-    void watch_a_prefix_and_run_a_command_for_each_event() throws IOException {
+    void watch_prefix_runs_a_command_for_each_event() throws IOException {
         var _ = ctl.run("put", "p/a", "1");
         var _ = ctl.run("put", "q", "1");
         var _ = ctl.run("put", "p/b", "2");
         String command = "echo at $ETCD_WATCH_KEY";
         try (Etcdctl.Running watch = ctl.start("watch", "p/", "--prefix", "--rev=1", "--", "sh", "-c", command)) {
-            assertThat(watch.lines(8))
+            assertThat(watch.awaitLines(8))
                     .containsExactlyInAnyOrder("PUT", "p/a", "1", "at \"p/a\"", "PUT", "p/b", "2", "at \"p/b\"");
         }
     }
 
     @Test
-    void watch_and_ask_for_progress_interactively() throws IOException {
+    void interactive_watch_requests_progress() throws IOException {
         try (Etcdctl.Running watch = ctl.start("watch", "-i")) {
-            watch.type("watch w");
-            watch.type("progress");
-            assertThat(watch.lines(1)).containsExactly("progress notify: 1");
+            watch.writeLine("watch w");
+            watch.writeLine("progress");
+            assertThat(watch.awaitLines(1)).containsExactly("progress notify: 1");
             var _ = ctl.run("put", "w", "1");
-            assertThat(watch.lines(4)).endsWith("PUT", "w", "1");
-            watch.type("progress");
-            assertThat(watch.lines(5)).endsWith("progress notify: 2");
+            assertThat(watch.awaitLines(4)).endsWith("PUT", "w", "1");
+            watch.writeLine("progress");
+            assertThat(watch.awaitLines(5)).endsWith("progress notify: 2");
         }
     }
 
@@ -149,13 +149,13 @@ class EtcdctlTest {
         var _ = ctl.run("put", "k", "1");
         var _ = ctl.run("put", "k", "2");
         assertThat(ctl.run("compaction", "3", "--physical")).isEqualTo("compacted revision 3\n");
-        assertThat(ctl.fail("compaction", "2"))
+        assertThat(ctl.runExpectingFailure("compaction", "2"))
                 .contains("Error: etcdserver: mvcc: required revision has been compacted");
-        assertThat(ctl.fail("compaction", "9"))
+        assertThat(ctl.runExpectingFailure("compaction", "9"))
                 .contains("Error: etcdserver: mvcc: required revision is a future revision");
-        assertThat(ctl.fail("get", "k", "--rev=2"))
+        assertThat(ctl.runExpectingFailure("get", "k", "--rev=2"))
                 .contains("Error: etcdserver: mvcc: required revision has been compacted");
-        assertThat(ctl.fail("watch", "k", "--rev=2")).contains("required revision has been compacted");
+        assertThat(ctl.runExpectingFailure("watch", "k", "--rev=2")).contains("required revision has been compacted");
     }
 
     @Test
@@ -171,7 +171,7 @@ class EtcdctlTest {
     }
 
     @Test
-    void history_and_disk_space_are_given_up() {
+    void compaction_defrag_and_alarm() {
         var _ = ctl.run("put", "a", "1");
         var _ = ctl.run("put", "a", "2");
         assertThat(ctl.run("compaction", "--physical", "3")).isEqualTo("compacted revision 3\n");

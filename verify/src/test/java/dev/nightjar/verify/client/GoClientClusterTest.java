@@ -26,12 +26,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** clientv3, which knows all members, goes on with everything while they come and go. */
+/** clientv3, configured with all endpoints, keeps working while members stop and start. */
 @OnEveryServer(Members.ONE)
 @Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
 class GoClientClusterTest {
-    private static final Duration LIMIT = Duration.ofSeconds(90);
+    private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
     private final Path directory;
     private final Cluster cluster;
@@ -47,9 +47,9 @@ class GoClientClusterTest {
         FreshServer.deleteTree(directory);
     }
 
-    private static Path program() {
+    private static Path buildProgram() {
         Path source = ToolCache.clients().resolve("go");
-        List<Path> inputs = Stream.of("main.go", "tries.go", "keys.go", "watch.go", "turns.go", "../go.sum")
+        List<Path> inputs = Stream.of("main.go", "stats.go", "counters.go", "watch.go", "leases.go", "../go.sum")
                 .map(source.resolve("cluster")::resolve)
                 .toList();
         return ToolCache.get(
@@ -68,27 +68,27 @@ class GoClientClusterTest {
     }
 
     @Test
-    void keys_watches_leases_locks_and_elections_go_on_while_leaders_change() throws IOException {
-        List<String> command = new ArrayList<>(List.of(program().toString()));
+    void keys_watches_leases_locks_and_elections_survive_leader_changes() throws IOException {
+        List<String> command = new ArrayList<>(List.of(buildProgram().toString()));
         IntStream.range(0, cluster.size())
                 .mapToObj(member -> cluster.server(member).endpoint())
                 .forEach(command::add);
         Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
         try {
             ProcessOutput output = new ProcessOutput(process, directory.resolve("client.log"));
-            LeaderChanges.play(cluster, event -> {
-                type(process, event);
-                var _ = output.await("ok " + event, LIMIT);
+            LeaderChanges.run(cluster, event -> {
+                writeLine(process, event);
+                var _ = output.await("ok " + event, TIMEOUT);
             });
             process.outputWriter().close();
-            var _ = output.await("ok no-gap-no-repeat", LIMIT);
-            var _ = output.await("ok lease-kept", LIMIT);
+            var _ = output.await("ok no-gap-no-repeat", TIMEOUT);
+            var _ = output.await("ok lease-kept", TIMEOUT);
         } finally {
             process.destroyForcibly();
         }
     }
 
-    private static void type(Process process, String line) {
+    private static void writeLine(Process process, String line) {
         try {
             process.outputWriter().append(line).append('\n').flush();
         } catch (IOException e) {

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** clientv3, the client of the etcd project and of Kubernetes. */
+/** Runs clientv3, the official Go client that Kubernetes uses. */
 @ByEveryEntrance
 @Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)

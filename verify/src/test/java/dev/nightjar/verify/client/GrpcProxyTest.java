@@ -27,8 +27,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Watches through {@code etcd grpc-proxy}. The proxy merges two watchers of a range, and cancels the upstream watch of
- * one of them, as soon as header revisions say that it has caught up with the other.
+ * Watches through {@code etcd grpc-proxy}. The proxy coalesces two watchers of a range, and cancels the upstream watch
+ * of one of them, as soon as header revisions indicate that it has caught up with the other.
  */
 @OnEveryServer
 @Tag("go")
@@ -43,7 +43,7 @@ class GrpcProxyTest {
 
     @ParameterizedTest
     @CsvSource({"200, 1000", "900, 1000", "1500, 1000", "20, 1000000"})
-    void a_watcher_that_joins_an_existing_one_gets_every_event(int events, int valueBytes, @TempDir Path directory)
+    void coalesced_watcher_receives_every_event(int events, int valueBytes, @TempDir Path directory)
             throws IOException {
         assumeTrue(events <= 1000 || fresh.kind().isNightjar(), "etcd loses events beyond 1,000 revisions");
         ByteString value = ByteString.copyFrom(new byte[valueBytes]);

@@ -35,13 +35,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * jetcd, which knows all members, goes on while leaders change: writes, a watch and leases that it keeps. It tells each
- * broken stream as an error, and then opens another one.
+ * jetcd, configured with all endpoints, keeps working across leader changes. It reports each broken stream as an error
+ * and then reconnects.
  */
 @OnEveryServer(Members.ONE)
 @Timeout(300)
 class JetcdClusterTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int LEASES = 5;
     private static final int TTL_SECONDS = 12;
     private static final int WRITES = 30;
@@ -69,33 +69,33 @@ class JetcdClusterTest {
     }
 
     @Test
-    void writes_a_watch_and_leases_go_on_while_leaders_change() throws Exception {
+    void writes_watch_and_leases_survive_leader_changes() throws Exception {
         List<Long> leases = new ArrayList<>();
         Set<Long> renewed = ConcurrentHashMap.newKeySet();
         for (int i = 0; i < LEASES; i++) {
             long lease = client.getLeaseClient().grant(TTL_SECONDS).get().getID();
-            var _ = client.getLeaseClient().keepAlive(lease, Observers.observer(answer -> {
-                if (answer.getTTL() > 0) {
+            var _ = client.getLeaseClient().keepAlive(lease, Observers.observer(response -> {
+                if (response.getTTL() > 0) {
                     renewed.add(lease);
                 }
             }));
             leases.add(lease);
         }
-        Queue<String> seen = new ConcurrentLinkedQueue<>();
-        try (Watch.Watcher _ = watch(seen)) {
-            LeaderChanges.play(cluster, event -> {
+        Queue<String> observed = new ConcurrentLinkedQueue<>();
+        try (Watch.Watcher _ = watch(observed)) {
+            LeaderChanges.run(cluster, event -> {
                 for (int i = 0; i < WRITES; i++) {
                     put(PREFIX.concat(bytes(Integer.toString(i % 7))), event + i, leases.get(i % LEASES));
                 }
                 renewed.clear();
-                Await.until("all leases renewed after " + event, PATIENCE, () -> renewed.containsAll(leases));
+                Await.until("all leases renewed after " + event, TIMEOUT, () -> renewed.containsAll(leases));
             });
-            Queue<String> all = new ConcurrentLinkedQueue<>();
-            try (Watch.Watcher _ = watch(all)) { // its history comes from a single member
+            Queue<String> reference = new ConcurrentLinkedQueue<>();
+            try (Watch.Watcher _ = watch(reference)) { // reference history, read from a single member
                 put(PREFIX, "last", leases.getFirst());
-                Await.until("the last write", PATIENCE, () -> endsWithLast(seen) && endsWithLast(all));
+                Await.until("the last write", TIMEOUT, () -> endsWithLast(observed) && endsWithLast(reference));
             }
-            assertThat(seen).containsExactlyElementsOf(all).hasSizeGreaterThan(5 * WRITES);
+            assertThat(observed).containsExactlyElementsOf(reference).hasSizeGreaterThan(5 * WRITES);
         }
     }
 
@@ -118,10 +118,10 @@ class JetcdClusterTest {
                         })));
     }
 
-    /** Again and again until it is acknowledged: jetcd leaves it to callers when a write may have been done already. */
+    /** Retries until the put is acknowledged, because jetcd does not retry a write that may have been applied. */
     private void put(ByteSequence key, String value, long lease) {
         PutOption option = PutOption.builder().withLeaseId(lease).build();
-        Await.until("an acknowledged write", PATIENCE, () -> {
+        Await.until("an acknowledged write", TIMEOUT, () -> {
             try {
                 var _ = client.getKVClient().put(key, bytes(value), option).get();
                 return true;

@@ -39,16 +39,16 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** jetcd, the client for Java: keys and watches. */
+/** Key-value and watch operations with jetcd. */
 @OnEveryServer
 class JetcdTest {
-    private static final long LIMIT_SECONDS = 60;
+    private static final long TIMEOUT_SECONDS = 60;
 
     @RegisterExtension
     final FreshServer fresh;
 
     private @Nullable Client client;
-    private final BlockingQueue<String> told = new LinkedBlockingQueue<>();
+    private final BlockingQueue<String> notifications = new LinkedBlockingQueue<>();
 
     JetcdTest(ServerKind kind) {
         fresh = new FreshServer(kind);
@@ -79,9 +79,9 @@ class JetcdTest {
         long revision = put("a", "1");
         var second = get(kv().put(
                         bytes("a"), bytes("2"), PutOption.builder().withPrevKV().build()));
-        assertThat(text(second.getPrevKv())).isEqualTo("a=1");
+        assertThat(format(second.getPrevKv())).isEqualTo("a=1");
         KeyValue kv = get(kv().get(bytes("a"))).getKvs().getFirst();
-        assertThat(text(kv)).isEqualTo("a=2");
+        assertThat(format(kv)).isEqualTo("a=2");
         assertThat(kv.getCreateRevision()).isEqualTo(revision);
         assertThat(kv.getModRevision()).isEqualTo(revision + 1);
         assertThat(kv.getVersion()).isEqualTo(2);
@@ -91,11 +91,11 @@ class JetcdTest {
     void get_with_options() throws Exception {
         put("g/c", "1");
         put("g/a", "3");
-        long past = put("g/b", "2");
+        long pastRevision = put("g/b", "2");
         put("g/b", "4");
         assertThat(range(GetOption.builder())).isEqualTo("g/a=3 g/b=4 g/c=1");
         assertThat(range(GetOption.builder().withLimit(2))).isEqualTo("g/a=3 g/b=4");
-        assertThat(range(GetOption.builder().withRevision(past))).isEqualTo("g/a=3 g/b=2 g/c=1");
+        assertThat(range(GetOption.builder().withRevision(pastRevision))).isEqualTo("g/a=3 g/b=2 g/c=1");
         assertThat(range(GetOption.builder()
                         .withSortField(GetOption.SortTarget.VALUE)
                         .withSortOrder(GetOption.SortOrder.DESCEND)))
@@ -107,7 +107,8 @@ class JetcdTest {
     private String range(GetOption.Builder option) throws Exception {
         GetResponse response = get(kv().get(bytes("g/"), option.isPrefix(true).build()));
         assertThat(response.getCount()).isEqualTo(3);
-        return String.join(" ", response.getKvs().stream().map(JetcdTest::text).toList());
+        return String.join(
+                " ", response.getKvs().stream().map(JetcdTest::format).toList());
     }
 
     @Test
@@ -117,19 +118,21 @@ class JetcdTest {
         var all = DeleteOption.builder().isPrefix(true).withPrevKV(true).build();
         var deleted = get(kv().delete(bytes("d/"), all));
         assertThat(deleted.getDeleted()).isEqualTo(2);
-        assertThat(deleted.getPrevKvs().stream().map(JetcdTest::text)).containsExactly("d/a=1", "d/b=2");
+        assertThat(deleted.getPrevKvs().stream().map(JetcdTest::format)).containsExactly("d/a=1", "d/b=2");
         assertThat(get(kv().delete(bytes("d/"), all)).getDeleted()).isZero();
     }
 
     @Test
     void txn() throws Exception {
         put("t", "1");
-        TxnResponse yes = transact();
-        TxnResponse no = transact();
-        assertThat(yes.isSucceeded()).isTrue();
-        assertThat(text(yes.getGetResponses().getFirst().getKvs().getFirst())).isEqualTo("t=2");
-        assertThat(no.isSucceeded()).isFalse();
-        assertThat(text(no.getGetResponses().getFirst().getKvs().getFirst())).isEqualTo("t=2");
+        TxnResponse succeeded = transact();
+        TxnResponse failed = transact();
+        assertThat(succeeded.isSucceeded()).isTrue();
+        assertThat(format(succeeded.getGetResponses().getFirst().getKvs().getFirst()))
+                .isEqualTo("t=2");
+        assertThat(failed.isSucceeded()).isFalse();
+        assertThat(format(failed.getGetResponses().getFirst().getKvs().getFirst()))
+                .isEqualTo("t=2");
     }
 
     private TxnResponse transact() throws Exception {
@@ -153,11 +156,11 @@ class JetcdTest {
         }
         assertThat(next()).isEqualTo("completed");
         put("n", "2");
-        assertThat(told.poll(300, TimeUnit.MILLISECONDS)).isNull();
+        assertThat(notifications.poll(300, TimeUnit.MILLISECONDS)).isNull();
     }
 
     @Test
-    void watch_a_prefix_from_a_revision_with_previous_values() throws Exception {
+    void watch_prefix_from_a_revision_with_prev_kv() throws Exception {
         long start = put("p/a", "1");
         put("p/a", "2");
         put("q", "3");
@@ -171,7 +174,7 @@ class JetcdTest {
     }
 
     @Test
-    void a_watcher_is_asked_for_its_progress() throws Exception {
+    void watch_progress_request() throws Exception {
         try (Watch.Watcher watcher = watch("n", WatchOption.builder().withCreateNotify(true))) {
             assertThat(next()).isEqualTo("created");
             long revision = put("other", "1");
@@ -182,17 +185,19 @@ class JetcdTest {
 
     @Test
     void compaction() throws Exception {
-        long old = put("c", "1");
-        long now = put("c", "2");
-        get(kv().compact(now, CompactOption.builder().withCompactPhysical(true).build()));
-        assertThatThrownBy(() -> get(kv().compact(now)))
+        long oldRevision = put("c", "1");
+        long currentRevision = put("c", "2");
+        get(kv().compact(
+                        currentRevision,
+                        CompactOption.builder().withCompactPhysical(true).build()));
+        assertThatThrownBy(() -> get(kv().compact(currentRevision)))
                 .hasMessageContaining("etcdserver: mvcc: required revision has been compacted");
         assertThatThrownBy(() -> get(kv().get(
                                 bytes("c"),
-                                GetOption.builder().withRevision(old).build())))
+                                GetOption.builder().withRevision(oldRevision).build())))
                 .hasMessageContaining("etcdserver: mvcc: required revision has been compacted");
-        try (Watch.Watcher _ = watch("c", WatchOption.builder().withRevision(old))) {
-            assertThat(next()).isEqualTo("compacted at " + now);
+        try (Watch.Watcher _ = watch("c", WatchOption.builder().withRevision(oldRevision))) {
+            assertThat(next()).isEqualTo("compacted at " + currentRevision);
         }
     }
 
@@ -204,37 +209,37 @@ class JetcdTest {
                         Watch.listener(
                                 response -> {
                                     if (response.isCreatedNotify()) {
-                                        told.add("created");
+                                        notifications.add("created");
                                     } else if (response.isProgressNotify()) {
-                                        told.add("progress "
+                                        notifications.add("progress "
                                                 + response.getHeader().getRevision());
                                     }
-                                    response.getEvents().forEach(event -> told.add(text(event)));
+                                    response.getEvents().forEach(event -> notifications.add(format(event)));
                                 },
-                                failure -> told.add(text(failure)),
-                                () -> told.add("completed")));
+                                failure -> notifications.add(format(failure)),
+                                () -> notifications.add("completed")));
     }
 
     private String next() throws InterruptedException {
-        String next = told.poll(LIMIT_SECONDS, TimeUnit.SECONDS);
+        String next = notifications.poll(TIMEOUT_SECONDS, TimeUnit.SECONDS);
         if (next == null) {
-            throw new AssertionError("the watch said nothing for " + LIMIT_SECONDS + " s");
+            throw new AssertionError("no watch notification within " + TIMEOUT_SECONDS + " s");
         }
         return next;
     }
 
-    private static String text(WatchEvent event) {
-        String was = event.getPrevKV().getKey().isEmpty() ? "" : " was " + text(event.getPrevKV());
-        return event.getEventType() + " " + text(event.getKeyValue()) + was;
+    private static String format(WatchEvent event) {
+        String previous = event.getPrevKV().getKey().isEmpty() ? "" : " was " + format(event.getPrevKV());
+        return event.getEventType() + " " + format(event.getKeyValue()) + previous;
     }
 
-    private static String text(Throwable failure) {
+    private static String format(Throwable failure) {
         return failure instanceof CompactedException compacted
                 ? "compacted at " + compacted.getCompactedRevision()
                 : failure.toString();
     }
 
-    private static String text(KeyValue kv) {
+    private static String format(KeyValue kv) {
         return kv.getKey().toString(UTF_8) + "=" + kv.getValue().toString(UTF_8);
     }
 
@@ -242,11 +247,11 @@ class JetcdTest {
         return get(kv().put(bytes(key), bytes(value))).getHeader().getRevision();
     }
 
-    private static ByteSequence bytes(String text) {
-        return ByteSequence.from(text, UTF_8);
+    private static ByteSequence bytes(String format) {
+        return ByteSequence.from(format, UTF_8);
     }
 
     private static <T> T get(CompletableFuture<T> future) throws Exception {
-        return future.get(LIMIT_SECONDS, TimeUnit.SECONDS);
+        return future.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 }

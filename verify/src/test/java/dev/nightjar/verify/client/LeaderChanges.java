@@ -11,28 +11,32 @@ import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.function.Consumer;
 
-/** All the ways in which a cluster comes to another leader, for clients that have to live with it; stateless. */
+/** Takes a cluster through each kind of leader change: crash, leadership transfer and graceful shutdown. */
 final class LeaderChanges {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private LeaderChanges() {}
 
-    /** @param worksOn is told what has happened, and returns when the client has done all of its work after that */
-    static void play(Cluster cluster, Consumer<String> worksOn) {
-        worksOn.accept("start");
+    /**
+     * Runs the scenario.
+     *
+     * @param afterEvent receives the name of each event and blocks until the client under test has made progress
+     */
+    static void run(Cluster cluster, Consumer<String> afterEvent) {
+        afterEvent.accept("start");
         int first = cluster.leader();
         cluster.server(first).kill();
-        worksOn.accept("leader-killed");
+        afterEvent.accept("leader-killed");
         cluster.server(first).start();
-        worksOn.accept("member-back");
-        Await.until("another leader", PATIENCE, () -> isMoved(cluster, first));
-        worksOn.accept("leader-moved");
+        afterEvent.accept("member-restarted");
+        Await.until("leadership is transferred", TIMEOUT, () -> tryMoveLeader(cluster, first));
+        afterEvent.accept("leader-moved");
         var _ = cluster.server(first).terminate();
-        worksOn.accept("leader-stopped");
+        afterEvent.accept("leader-stopped");
     }
 
-    /** A member that is not up to date yet cannot lead. */
-    private static boolean isMoved(Cluster cluster, int target) {
+    /** Returns false if the transfer fails, as it does until the target has caught up. */
+    private static boolean tryMoveLeader(Cluster cluster, int target) {
         try {
             MoveLeaderRequest request = MoveLeaderRequest.newBuilder()
                     .setTargetID(cluster.id(target))

@@ -22,12 +22,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The npm package etcd3, a client for Node. */
+/** Runs etcd3, the Node.js client from npm. */
 @OnEveryServer
 @Tag("node")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
 class NodeClientTest {
-    private static final List<String> LOCK = List.of("package.json", "package-lock.json");
+    private static final List<String> PACKAGE_FILES = List.of("package.json", "package-lock.json");
 
     @RegisterExtension
     final FreshServer fresh;
@@ -40,7 +40,9 @@ class NodeClientTest {
     void etcd3_works_unchanged() {
         Path source = ToolCache.clients().resolve("node");
         Path modules = ToolCache.get(
-                        "node-client", LOCK.stream().map(source::resolve).toList(), target -> install(source, target))
+                        "node-client",
+                        PACKAGE_FILES.stream().map(source::resolve).toList(),
+                        target -> install(source, target))
                 .resolve("node_modules");
         Commands.Result result = Commands.attempt(
                 source,
@@ -64,7 +66,7 @@ class NodeClientTest {
 
     private static void install(Path source, Path target) {
         try {
-            for (String file : LOCK) {
+            for (String file : PACKAGE_FILES) {
                 Files.copy(source.resolve(file), target.resolve(file));
             }
         } catch (IOException e) {

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Clients for Python: aetcd over gRPC, and OpenStack's etcd3gw over the JSON gateway. */
+/** Runs the Python clients: aetcd over gRPC, and OpenStack's etcd3gw over the JSON gateway. */
 @OnEveryServer
 @Tag("python")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
@@ -59,7 +59,7 @@ class PythonClientTest {
     }
 
     @Test
-    void etcd3gw_gets_watch_responses_of_any_size() {
+    void etcd3gw_receives_watch_responses_of_any_size() {
         ClientSteps.assertAllOk(
                 run("gateway.py"), "large-value", "prefix-delete", "large-revision", "history", "fragments");
     }

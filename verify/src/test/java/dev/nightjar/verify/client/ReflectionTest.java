@@ -22,12 +22,12 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tools that know no .proto file ask the server itself, by today's name of the service or by the one before. */
+/** gRPC server reflection, in both v1 and v1alpha. */
 class ReflectionTest {
     @RegisterExtension
     final FreshServer server = new FreshServer(ServerKind.NIGHTJAR);
 
-    private ServerReflectionResponse ask(String version, ServerReflectionRequest request) {
+    private ServerReflectionResponse query(String version, ServerReflectionRequest request) {
         MethodDescriptor<ServerReflectionRequest, ServerReflectionResponse> method =
                 ServerReflectionGrpc.getServerReflectionInfoMethod().toBuilder()
                         .setType(MethodDescriptor.MethodType.SERVER_STREAMING)
@@ -40,7 +40,7 @@ class ReflectionTest {
     @ParameterizedTest
     @ValueSource(strings = {"v1", "v1alpha"})
     void services_and_messages_are_described(String version) throws InvalidProtocolBufferException {
-        List<String> services = ask(
+        List<String> services = query(
                         version,
                         ServerReflectionRequest.newBuilder().setListServices("").build())
                 .getListServicesResponse()
@@ -51,7 +51,7 @@ class ReflectionTest {
         assertThat(services)
                 .contains("etcdserverpb.KV", "etcdserverpb.Watch", "v3lockpb.Lock", "grpc.health.v1.Health");
 
-        ServerReflectionResponse file = ask(
+        ServerReflectionResponse file = query(
                 version,
                 ServerReflectionRequest.newBuilder()
                         .setFileContainingSymbol("etcdserverpb.WatchRequest")

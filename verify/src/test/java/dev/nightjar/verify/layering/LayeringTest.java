@@ -16,6 +16,7 @@ import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaAccess;
+import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
@@ -24,6 +25,7 @@ import com.tngtech.archunit.library.dependencies.SlicesRuleDefinition;
 import java.nio.file.Files;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
@@ -31,9 +33,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Who may depend on whom: between the modules, on libraries, and between the packages of a module. */
+/** Architecture rules: dependencies between modules, on libraries and between packages, and restricted APIs. */
 class LayeringTest {
     private static final String ROOT = "dev.nightjar.";
+
+    private static final int MAX_TYPES_PER_PACKAGE = 32;
+
     private static final List<String> MODULES =
             List.of("api", "common", "wire", "consensus", "core", "server", "launcher", "testkit", "ctl");
 
@@ -61,7 +66,7 @@ class LayeringTest {
         "testkit, launcher ctl",
         "ctl, wire consensus core server launcher testkit"
     })
-    void a_module_does_not_see(String module, String others) {
+    void module_does_not_depend_on_forbidden_modules(String module, String others) {
         String[] forbidden = Arrays.stream(others.split(" "))
                 .map(other -> ROOT + other + "..")
                 .toArray(String[]::new);
@@ -82,7 +87,7 @@ class LayeringTest {
         "consensus, com.alipay.sofa.jraft.. com.google.protobuf.. org.slf4j.. com.google.errorprone.annotations..",
         "core, com.google.protobuf.. org.slf4j.. dev.nightjar.api.. com.google.errorprone.annotations.."
     })
-    void a_module_uses_no_libraries_but(String module, String libraries) {
+    void module_uses_only_allowed_libraries(String module, String libraries) {
         String[] allowed = (libraries + " java.. javax.net.ssl.. org.jspecify.annotations.. dev.nightjar.common.. "
                         + ROOT + module + "..")
                 .split(" ");
@@ -96,7 +101,7 @@ class LayeringTest {
     }
 
     @Test
-    void nothing_knows_the_raft_engine_but_its_adaptor() {
+    void only_the_jraft_adapter_depends_on_jraft() {
         noClasses()
                 .that()
                 .resideOutsideOfPackage("dev.nightjar.consensus.jraft..")
@@ -106,7 +111,7 @@ class LayeringTest {
                 .check(ALL);
     }
 
-    /** As the packages' own descriptions say. */
+    /** Each row lists a module, one of its packages, and the allowed dependencies within that module. */
     @ParameterizedTest
     @CsvSource({
         "wire, wire.transport, wire",
@@ -144,7 +149,7 @@ class LayeringTest {
         "ctl, ctl.command, ctl.client ctl.print",
         "ctl, ctl.train, ''"
     })
-    void a_package_uses_no_others_of_its_module_but(String module, String name, String others) {
+    void package_uses_only_allowed_packages_of_its_module(String module, String name, String others) {
         String[] allowed = Arrays.stream((name + " " + others).strip().split(" "))
                 .map(LayeringTest::packagePattern)
                 .toArray(String[]::new);
@@ -171,7 +176,19 @@ class LayeringTest {
     }
 
     @Test
-    void who_knows_passwords_sees_nothing_of_the_state_but_users_and_roles() {
+    void packages_do_not_exceed_the_size_limit() {
+        Map<String, Long> typesPerPackage = ALL.stream()
+                .filter(type -> type.isTopLevelClass() && !type.getSimpleName().equals("package-info"))
+                .filter(type -> !type.getPackageName().startsWith(ROOT + "api.")) // generated from etcd's .proto files
+                .collect(Collectors.groupingBy(JavaClass::getPackageName, Collectors.counting()));
+
+        assertThat(typesPerPackage)
+                .allSatisfy((name, count) ->
+                        assertThat(count).as("top-level types in %s", name).isLessThanOrEqualTo(MAX_TYPES_PER_PACKAGE));
+    }
+
+    @Test
+    void security_package_uses_only_the_auth_part_of_core() {
         noClasses()
                 .that()
                 .resideInAPackage("dev.nightjar.server.security..")
@@ -182,7 +199,7 @@ class LayeringTest {
     }
 
     @Test
-    void the_library_for_command_lines_is_used_in_ctl_only() {
+    void only_ctl_depends_on_picocli() {
         noClasses()
                 .that()
                 .resideOutsideOfPackage("dev.nightjar.ctl..")
@@ -192,9 +209,9 @@ class LayeringTest {
                 .check(ALL);
     }
 
-    /** An embedded server must not change what it shares with its host. */
+    /** An embedded server must not change state that it shares with the host application. */
     @Test
-    void only_programs_touch_process_wide_state() {
+    void only_launcher_and_ctl_touch_process_wide_state() {
         noClasses()
                 .that()
                 .resideOutsideOfPackages("dev.nightjar.launcher..", "dev.nightjar.ctl..")
@@ -217,9 +234,12 @@ class LayeringTest {
         };
     }
 
-    /** The JVM's schedulers would outlive an embedded server. Profiles are exempt, as Flight Recorder does too. */
+    /**
+     * The threads of the JVM-wide schedulers would outlive an embedded server. Profiling is exempt, because Flight
+     * Recorder starts such threads anyway.
+     */
     @Test
-    void the_server_starts_no_threads_of_the_jvm() {
+    void server_uses_no_jvm_wide_schedulers() {
         noClasses()
                 .that()
                 .resideInAnyPackage(
@@ -231,7 +251,7 @@ class LayeringTest {
                 .and()
                 .doNotHaveSimpleName("ProfileHandler")
                 .should()
-                .accessTargetWhere(describe("needs a scheduler of the JVM", LayeringTest::needsJvmScheduler))
+                .accessTargetWhere(describe("uses a JVM-wide scheduler", LayeringTest::needsJvmScheduler))
                 .check(ALL);
     }
 
@@ -275,7 +295,7 @@ class LayeringTest {
     }
 
     @Test
-    void no_main_code_sees_test_libraries() {
+    void main_code_does_not_depend_on_test_libraries() {
         noClasses()
                 .should()
                 .dependOnClassesThat()
@@ -284,21 +304,21 @@ class LayeringTest {
     }
 
     @Test
-    void core_has_no_clock_no_chance_no_environment_and_no_thread_of_its_own() {
-        purity("dev.nightjar.core..").check(ALL);
+    void core_uses_no_clock_randomness_environment_or_threads() {
+        determinismRule("dev.nightjar.core..").check(ALL);
     }
 
     @Test
-    void a_class_that_reads_the_clock_or_starts_a_thread_would_be_seen() {
-        JavaClasses guilty = new ClassFileImporter().importClasses(ReadsTheClock.class, StartsAThread.class);
-        var result = purity("dev.nightjar.verify.layering..").evaluate(guilty);
+    void determinism_rule_detects_clock_reads_and_thread_creation() {
+        JavaClasses violators = new ClassFileImporter().importClasses(ClockReader.class, ThreadCreator.class);
+        var result = determinismRule("dev.nightjar.verify.layering..").evaluate(violators);
         assertThat(result.getFailureReport().getDetails())
                 .anyMatch(detail -> detail.contains("nanoTime"))
-                .anyMatch(detail -> detail.contains("StartsAThread"));
+                .anyMatch(detail -> detail.contains("ThreadCreator"));
     }
 
     @Test
-    void only_apply_and_a_restore_change_keys() {
+    void only_apply_and_restore_modify_keys() {
         noClasses()
                 .that()
                 .resideOutsideOfPackages(
@@ -309,7 +329,7 @@ class LayeringTest {
     }
 
     @Test
-    void only_apply_and_the_registries_of_core_change_rows() {
+    void only_apply_and_the_core_registries_modify_rows() {
         noClasses()
                 .that()
                 .resideOutsideOfPackages(
@@ -324,30 +344,30 @@ class LayeringTest {
     }
 
     @Test
-    void the_methods_that_change_the_store_have_not_been_renamed() {
+    void store_write_methods_named_in_the_rules_exist() {
         assertThat(StoreWrites.missing(ALL))
-                .as("methods that the rules name and that do not exist")
+                .as("methods listed in StoreWrites that do not exist")
                 .isEmpty();
     }
 
-    private static ArchRule purity(String packages) {
+    private static ArchRule determinismRule(String packages) {
         return noClasses()
                 .that()
                 .resideInAPackage(packages)
                 .should()
-                .callMethodWhere(Impurities.call())
+                .callMethodWhere(NondeterministicCalls.methodCall())
                 .orShould()
-                .callConstructorWhere(Impurities.construction());
+                .callConstructorWhere(NondeterministicCalls.constructorCall());
     }
 
-    private static final class ReadsTheClock {
+    private static final class ClockReader {
         @SuppressWarnings("unused")
         long now() {
             return System.nanoTime();
         }
     }
 
-    private static final class StartsAThread {
+    private static final class ThreadCreator {
         @SuppressWarnings("unused")
         Thread start() {
             return new Thread(() -> {});

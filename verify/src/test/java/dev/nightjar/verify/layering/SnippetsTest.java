@@ -16,25 +16,27 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
-/** A code block after a comment {@code <!-- from examples/PATH -->} is an excerpt of that file, so it is known to work. */
+/**
+ * Checks that each code block after a {@code <!-- from examples/PATH -->} comment is an excerpt of that tested file.
+ */
 class SnippetsTest {
     private static final Path ROOT = Path.of("..");
     private static final Pattern MARKER =
             Pattern.compile("<!-- from (examples/\\S+) -->(?:\\s*```\\w*\\R(.*?)```)?", Pattern.DOTALL);
 
     @Test
-    void the_snippets_of_the_documentation_are_in_the_examples() throws IOException {
+    void documentation_snippets_match_the_examples() throws IOException {
         List<String> stale = new ArrayList<>(staleSnippets(Files.readString(ROOT.resolve("README.md"))));
-        try (var pages = Files.newDirectoryStream(ROOT.resolve("docs/java"), "*.md")) {
-            for (Path page : pages) {
-                stale.addAll(staleSnippets(Files.readString(page)));
+        try (var documents = Files.newDirectoryStream(ROOT.resolve("docs/java"), "*.md")) {
+            for (Path document : documents) {
+                stale.addAll(staleSnippets(Files.readString(document)));
             }
         }
         assertThat(stale).isEmpty();
     }
 
     @Test
-    void a_changed_or_missing_snippet_is_found_and_indentation_is_ignored() throws IOException {
+    void changed_or_missing_snippet_is_detected_and_indentation_is_ignored() throws IOException {
         String marker = "<!-- from examples/java-17/pom.xml -->\n";
         String snippet = marker + "```xml\n<groupId>com.example</groupId>\n<artifactId>java-17</artifactId>\n```\n";
 
@@ -43,13 +45,13 @@ class SnippetsTest {
         assertThat(staleSnippets(marker + "Text.")).hasSize(1);
     }
 
-    private static List<String> staleSnippets(String page) throws IOException {
+    private static List<String> staleSnippets(String document) throws IOException {
         List<String> stale = new ArrayList<>();
-        for (Matcher found = MARKER.matcher(page); found.find(); ) {
-            String snippet = found.group(2);
-            String source = Files.readString(ROOT.resolve(found.group(1)));
+        for (Matcher matcher = MARKER.matcher(document); matcher.find(); ) {
+            String snippet = matcher.group(2);
+            String source = Files.readString(ROOT.resolve(matcher.group(1)));
             if (snippet == null || Collections.indexOfSubList(lines(source), lines(snippet)) < 0) {
-                stale.add(found.group());
+                stale.add(matcher.group());
             }
         }
         return stale;

@@ -12,30 +12,30 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** The methods by which the contents of the store change; stateless. */
+/** The methods that modify the store. */
 final class StoreWrites {
     private static final String STORE = "dev.nightjar.core.mvcc.MvccStore";
 
-    /** Keys, transactions, compaction, and what makes them visible. */
+    /** Methods that write, compact, commit or publish keys. */
     static final Map<String, Set<String>> KEYS = Map.of(
             STORE,
             Set.of("begin", "compact", "commit", "publish"),
             "dev.nightjar.core.mvcc.WriteTxn",
             Set.of("put", "delete", "deleteExisting", "end"));
 
-    /** Rows beside the keys: each kind belongs to a registry of core, which apply tells what to change. */
+    /** Methods that write metadata rows. Each kind of row belongs to a registry in core, which the apply path calls. */
     static final Map<String, Set<String>> ROWS = Map.of(STORE, Set.of("putRow", "removeRow"));
 
     private StoreWrites() {}
 
     static DescribedPredicate<JavaMethodCall> call(Map<String, Set<String>> methods) {
         return DescribedPredicate.describe(
-                "change the store",
+                "modify the store",
                 call -> methods.getOrDefault(call.getTargetOwner().getName(), Set.of())
                         .contains(call.getName()));
     }
 
-    /** The methods named here that the code does not have: the rule would say nothing about their successors. */
+    /** Returns the listed methods that no longer exist. A rename would otherwise disable the rule silently. */
     static List<String> missing(JavaClasses classes) {
         return Stream.concat(KEYS.entrySet().stream(), ROWS.entrySet().stream())
                 .flatMap(type -> type.getValue().stream().flatMap(method -> {

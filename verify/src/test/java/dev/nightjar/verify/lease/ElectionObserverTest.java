@@ -26,19 +26,19 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Observers of an election, on a server whose heap could not hold all that a slow one has yet to read. */
+/** Election observers, on a server whose heap is too small to buffer the backlog of a slow one. */
 @OnEveryServer
 class ElectionObserverTest {
     private static final ByteString NAME = ByteString.copyFromUtf8("n");
     private static final int PROCLAMATIONS = 130;
 
-    /** All of them come to more than the heap. */
+    /** Together, the proclaimed values exceed the heap. */
     private static final int VALUE_BYTES = 1 << 20;
 
     @RegisterExtension
     final FreshServer fresh;
 
-    private final BlockingQueue<Integer> heard = new LinkedBlockingQueue<>();
+    private final BlockingQueue<Integer> received = new LinkedBlockingQueue<>();
 
     ElectionObserverTest(ServerKind kind) {
         fresh = new FreshServer(kind, "-Xmx96m");
@@ -51,7 +51,7 @@ class ElectionObserverTest {
                 new ClientCall.Listener<>() {
                     @Override
                     public void onMessage(LeaderResponse message) {
-                        heard.add(message.getKv()
+                        received.add(message.getKv()
                                 .getValue()
                                 .asReadOnlyByteBuffer()
                                 .getInt());
@@ -63,7 +63,7 @@ class ElectionObserverTest {
         return call;
     }
 
-    /** A number and much behind it. */
+    /** Returns a large value that starts with the given number. */
     private static ByteString value(int number) {
         byte[] bytes = new byte[VALUE_BYTES];
         ByteBuffer.wrap(bytes).putInt(number);
@@ -71,7 +71,7 @@ class ElectionObserverTest {
     }
 
     @Test
-    void a_leader_older_than_the_last_compaction_is_reported_once() throws Exception {
+    void leader_elected_before_the_last_compaction_is_reported_once() throws Exception {
         LeaderKey leader = fresh.api()
                 .election()
                 .campaign(CampaignRequest.newBuilder()
@@ -83,19 +83,19 @@ class ElectionObserverTest {
         fresh.api().compact(fresh.api().put("other", "2"));
         ClientCall<LeaderRequest, LeaderResponse> observer = observe();
         observer.request(2);
-        assertThat(heard.poll(60, TimeUnit.SECONDS)).isZero();
+        assertThat(received.poll(60, TimeUnit.SECONDS)).isZero();
         var _ = fresh.api()
                 .election()
                 .proclaim(ProclaimRequest.newBuilder()
                         .setLeader(leader)
                         .setValue(value(1))
                         .build());
-        assertThat(heard.poll(60, TimeUnit.SECONDS)).isOne();
-        observer.cancel("test is over", null);
+        assertThat(received.poll(60, TimeUnit.SECONDS)).isOne();
+        observer.cancel("test finished", null);
     }
 
     @Test
-    void it_does_no_harm_and_hears_everything_once_it_reads() throws Exception {
+    void slow_observer_receives_every_value_without_exhausting_the_heap() throws Exception {
         LeaderKey leader = fresh.api()
                 .election()
                 .campaign(CampaignRequest.newBuilder()
@@ -105,7 +105,7 @@ class ElectionObserverTest {
                 .getLeader();
         ClientCall<LeaderRequest, LeaderResponse> observer = observe();
         observer.request(1);
-        assertThat(heard.poll(60, TimeUnit.SECONDS)).isZero();
+        assertThat(received.poll(60, TimeUnit.SECONDS)).isZero();
         for (int i = 1; i <= PROCLAMATIONS; i++) {
             var _ = fresh.api()
                     .election()
@@ -114,11 +114,11 @@ class ElectionObserverTest {
                             .setValue(value(i))
                             .build());
         }
-        assertThat(heard).isEmpty();
+        assertThat(received).isEmpty();
         observer.request(PROCLAMATIONS);
         for (int i = 1; i <= PROCLAMATIONS; i++) {
-            assertThat(heard.poll(60, TimeUnit.SECONDS)).isEqualTo(i);
+            assertThat(received.poll(60, TimeUnit.SECONDS)).isEqualTo(i);
         }
-        observer.cancel("has heard enough", null);
+        observer.cancel("test finished", null);
     }
 }

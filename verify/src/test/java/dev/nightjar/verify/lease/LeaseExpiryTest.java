@@ -32,12 +32,12 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 @OnEveryServer
 class LeaseExpiryTest {
-    /** Beyond the time to live: until the leader looks, and on a busy machine. */
-    private static final Duration LATE = Duration.ofSeconds(15);
+    /** Allowed delay beyond the TTL, for the leader's expiry check and a loaded machine. */
+    private static final Duration EXPIRY_SLACK = Duration.ofSeconds(15);
 
-    private static final int MANY = 4000;
+    private static final int LEASE_COUNT = 4000;
 
-    private static final int AT_A_TIME = 100;
+    private static final int BATCH_SIZE = 100;
 
     @RegisterExtension
     final FreshServer fresh;
@@ -53,7 +53,7 @@ class LeaseExpiryTest {
                 .build();
     }
 
-    private static WatchCall deletes(ApiClient api) {
+    private static WatchCall watchDeletes(ApiClient api) {
         WatchCall call = WatchCall.open(api);
         call.created(WatchCall.everything().addFilters(FilterType.NOPUT));
         return call;
@@ -66,30 +66,32 @@ class LeaseExpiryTest {
     }
 
     @Test
-    void the_keys_of_a_lease_go_when_its_time_is_over_and_not_before() {
-        try (WatchCall call = deletes(fresh.api())) {
-            long begin = System.nanoTime();
+    void keys_are_deleted_when_the_lease_expires_and_not_before() {
+        try (WatchCall call = watchDeletes(fresh.api())) {
+            long start = System.nanoTime();
             long lease = fresh.api().grant(3);
             var _ = fresh.api().kv().put(put("b", lease));
             var _ = fresh.api().kv().put(put("a", lease));
-            List<Event> gone = events(call, 2);
-            assertThat(Duration.ofNanos(System.nanoTime() - begin))
-                    .isBetween(Duration.ofSeconds(3), Duration.ofSeconds(3).plus(LATE));
-            assertThat(gone)
+            List<Event> deleted = events(call, 2);
+            assertThat(Duration.ofNanos(System.nanoTime() - start))
+                    .isBetween(Duration.ofSeconds(3), Duration.ofSeconds(3).plus(EXPIRY_SLACK));
+            assertThat(deleted)
                     .extracting(event -> event.getKv().getKey().toStringUtf8())
                     .containsExactly("a", "b");
-            assertThat(gone).extracting(event -> event.getKv().getModRevision()).containsExactly(4L, 4L);
+            assertThat(deleted)
+                    .extracting(event -> event.getKv().getModRevision())
+                    .containsExactly(4L, 4L);
             assertThat(fresh.api().timeToLive(lease)).isEqualTo(-1);
         }
     }
 
     @Test
-    void a_renewed_lease_lasts() {
+    void renewed_lease_does_not_expire() {
         long renewed = fresh.api().grant(3);
         long other = fresh.api().grant(6);
         var _ = fresh.api().kv().put(put("kept", renewed));
         try (RenewalCall call = RenewalCall.open(fresh.api())) {
-            Await.until("the other is over", LATE.plusSeconds(6), () -> {
+            Await.until("the other lease has expired", EXPIRY_SLACK.plusSeconds(6), () -> {
                 assertThat(call.renew(renewed)).isEqualTo(3);
                 return fresh.api().timeToLive(other) == -1;
             });
@@ -98,7 +100,7 @@ class LeaseExpiryTest {
     }
 
     @Test
-    void a_key_that_has_left_a_lease_outlives_it() {
+    void detached_key_outlives_the_lease() {
         long lease = fresh.api().grant(2);
         var _ = fresh.api().kv().put(put("left", lease));
         var _ = fresh.api().kv().put(put("moved", lease));
@@ -107,15 +109,18 @@ class LeaseExpiryTest {
         var _ = fresh.api().kv().put(put("moved", fresh.api().grant(100)));
         var _ = fresh.api().delete("deleted");
         var _ = fresh.api().put("deleted", "1");
-        Await.until("the lease is over", LATE.plusSeconds(2), () -> fresh.api().timeToLive(lease) == -1);
+        Await.until(
+                "the lease has expired",
+                EXPIRY_SLACK.plusSeconds(2),
+                () -> fresh.api().timeToLive(lease) == -1);
         assertThat(fresh.api().revision()).isEqualTo(8);
     }
 
-    /** Makes leases from id 1 on, a hundred at a time; each has its key long before it ends. */
-    private void grantMany(long ttlSeconds) {
-        for (int first = 1; first <= MANY; first += AT_A_TIME) {
-            int begin = first;
-            List<ListenableFuture<LeaseGrantResponse>> answers = IntStream.range(begin, begin + AT_A_TIME)
+    /** Grants leases with IDs from 1, in batches, so that each has its key attached well before it expires. */
+    private void grantLeases(long ttlSeconds) {
+        for (int first = 1; first <= LEASE_COUNT; first += BATCH_SIZE) {
+            int start = first;
+            List<ListenableFuture<LeaseGrantResponse>> responses = IntStream.range(start, start + BATCH_SIZE)
                     .mapToObj(id -> fresh.api()
                             .asyncLease()
                             .leaseGrant(LeaseGrantRequest.newBuilder()
@@ -123,28 +128,30 @@ class LeaseExpiryTest {
                                     .setTTL(ttlSeconds)
                                     .build()))
                     .toList();
-            answers.forEach(Futures::getUnchecked);
-            var _ = fresh.api().hurry(AT_A_TIME, i -> put("k" + (begin + i), begin + i));
+            responses.forEach(Futures::getUnchecked);
+            var _ = fresh.api().hurry(BATCH_SIZE, i -> put("k" + (start + i), start + i));
         }
     }
 
     @Test
-    void many_leases_that_end_together_make_a_revision_each_and_hold_nobody_up() {
-        try (WatchCall call = deletes(fresh.api())) {
-            grantMany(5);
+    void leases_expiring_together_create_one_revision_each() {
+        try (WatchCall call = watchDeletes(fresh.api())) {
+            grantLeases(5);
             Set<Long> revisions = new HashSet<>();
-            events(call, MANY).forEach(event -> revisions.add(event.getKv().getModRevision()));
-            assertThat(revisions).hasSize(MANY);
+            events(call, LEASE_COUNT)
+                    .forEach(event -> revisions.add(event.getKv().getModRevision()));
+            assertThat(revisions).hasSize(LEASE_COUNT);
         }
     }
 
     @Test
-    void a_kill_takes_nothing_of_the_time_that_is_left_and_gives_little() {
-        // The other one counts from the beginning again, unless it is told to keep the time.
+    void remaining_ttl_survives_a_kill() {
+        // etcd resets the TTL on restart unless lease checkpoints are enabled.
         Assumptions.assumeTrue(fresh.kind().isNightjar());
         long lease = fresh.api().grant(60);
         var _ = fresh.api().kv().put(put("a", lease));
-        Await.until("some time is over", LATE, () -> fresh.api().timeToLive(lease) <= 54);
+        Await.until(
+                "part of the TTL has elapsed", EXPIRY_SLACK, () -> fresh.api().timeToLive(lease) <= 54);
         fresh.server().kill();
         fresh.server().start();
         try (ApiClient api = new ApiClient(fresh.server().endpoint())) {

@@ -32,14 +32,14 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 class LeaseRenewalTest {
     private static final int RACES = 150;
 
-    /** More than the server answers at once without having read them all. */
-    private static final int MANY = 5000;
+    /** Exceeds the number of responses that the server sends before it has read all requests. */
+    private static final int PIPELINED_REQUESTS = 5000;
 
-    /** Together more leases than writes may wait for the log. */
+    /** The herd renews more leases in total than the limit on pending proposals. */
     private static final int HERD_STREAMS = 20;
 
-    private static final int HERD_LEASES = 1000;
-    private static final long HERD_SECONDS = 1000;
+    private static final int LEASES_PER_STREAM = 1000;
+    private static final long HERD_TTL_SECONDS = 1000;
 
     @RegisterExtension
     final FreshServer fresh;
@@ -55,26 +55,26 @@ class LeaseRenewalTest {
     }
 
     @Test
-    void answers_come_in_the_order_of_the_requests() {
+    void responses_arrive_in_request_order() {
         long live = fresh.api().grant(100);
-        long gone = fresh.api().grant(100);
-        revoke(gone);
+        long revokedLease = fresh.api().grant(100);
+        revoke(revokedLease);
         try (RenewalCall call = RenewalCall.open(fresh.api())) {
-            List<Long> asked = new ArrayList<>();
-            for (int i = 0; i < MANY; i++) {
-                asked.add(i % 7 == 0 ? gone : live);
-                call.send(asked.getLast());
+            List<Long> requested = new ArrayList<>();
+            for (int i = 0; i < PIPELINED_REQUESTS; i++) {
+                requested.add(i % 7 == 0 ? revokedLease : live);
+                call.send(requested.getLast());
             }
-            for (long id : asked) {
-                LeaseKeepAliveResponse answer = call.next();
-                assertThat(answer.getID()).isEqualTo(id);
-                assertThat(answer.getTTL()).isEqualTo(id == live ? 100 : 0);
+            for (long id : requested) {
+                LeaseKeepAliveResponse response = call.next();
+                assertThat(response.getID()).isEqualTo(id);
+                assertThat(response.getTTL()).isEqualTo(id == live ? 100 : 0);
             }
         }
     }
 
     @Test
-    void the_stream_ends_well_when_the_client_has_no_more_requests() {
+    void stream_completes_with_ok_after_half_close() {
         long lease = fresh.api().grant(100);
         try (RenewalCall call = RenewalCall.open(fresh.api())) {
             call.send(lease);
@@ -85,7 +85,7 @@ class LeaseRenewalTest {
     }
 
     @Test
-    void no_lease_is_renewed_after_it_was_revoked() {
+    void revoked_lease_is_never_renewed() {
         for (int race = 0; race < RACES; race++) {
             long lease = fresh.api().grant(100);
             try (RenewalCall racing = RenewalCall.open(fresh.api());
@@ -101,66 +101,70 @@ class LeaseRenewalTest {
     }
 
     @Test
-    void all_clients_at_once_are_answered_and_leave_room_for_writes() {
+    void renewal_burst_is_served_without_blocking_writes() {
         grantHerd();
         long first = 1;
         Await.until(
-                "some time is over", Duration.ofSeconds(15), () -> fresh.api().timeToLive(first) < HERD_SECONDS - 2);
+                "part of the TTL has elapsed",
+                Duration.ofSeconds(15),
+                () -> fresh.api().timeToLive(first) < HERD_TTL_SECONDS - 2);
         List<RenewalCall> calls = new ArrayList<>();
         for (int stream = 0; stream < HERD_STREAMS; stream++) {
             RenewalCall call = RenewalCall.open(fresh.api());
             calls.add(call);
-            for (int i = 0; i < HERD_LEASES; i++) {
-                call.send(1 + stream * HERD_LEASES + i);
+            for (int i = 0; i < LEASES_PER_STREAM; i++) {
+                call.send(1 + stream * LEASES_PER_STREAM + i);
             }
         }
         fresh.api().put("a", "1");
         for (RenewalCall call : calls) {
-            for (int i = 0; i < HERD_LEASES; i++) {
-                assertThat(call.next().getTTL()).isEqualTo(HERD_SECONDS);
+            for (int i = 0; i < LEASES_PER_STREAM; i++) {
+                assertThat(call.next().getTTL()).isEqualTo(HERD_TTL_SECONDS);
             }
             call.close();
         }
     }
 
     @Test
-    void a_kill_takes_nothing_from_renewals_that_were_answered() {
-        // The other one counts from the beginning again.
+    void acknowledged_renewals_survive_a_kill() {
+        // etcd resets every TTL on restart.
         Assumptions.assumeTrue(fresh.kind().isNightjar());
         grantHerd();
         Await.until(
-                "some time is over", Duration.ofSeconds(15), () -> fresh.api().timeToLive(1) < HERD_SECONDS - 5);
+                "part of the TTL has elapsed",
+                Duration.ofSeconds(15),
+                () -> fresh.api().timeToLive(1) < HERD_TTL_SECONDS - 5);
         try (RenewalCall call = RenewalCall.open(fresh.api())) {
-            for (int lease = 1; lease <= HERD_LEASES; lease++) {
+            for (int lease = 1; lease <= LEASES_PER_STREAM; lease++) {
                 call.send(lease);
             }
-            for (int lease = 1; lease <= HERD_LEASES; lease++) {
-                assertThat(call.next().getTTL()).isEqualTo(HERD_SECONDS);
+            for (int lease = 1; lease <= LEASES_PER_STREAM; lease++) {
+                assertThat(call.next().getTTL()).isEqualTo(HERD_TTL_SECONDS);
             }
         }
         fresh.server().kill();
         fresh.server().start();
         try (ApiClient api = new ApiClient(fresh.server().endpoint())) {
-            long notRenewed = api.timeToLive(HERD_LEASES + 1);
-            for (int lease = 1; lease <= HERD_LEASES; lease += 50) {
+            long notRenewed = api.timeToLive(LEASES_PER_STREAM + 1);
+            for (int lease = 1; lease <= LEASES_PER_STREAM; lease += 50) {
                 assertThat(api.timeToLive(lease)).isGreaterThan(notRenewed + 2);
             }
         }
     }
 
     private void grantHerd() {
-        ArrayDeque<ListenableFuture<LeaseGrantResponse>> answers = new ArrayDeque<>();
-        for (int id = 1; id <= HERD_STREAMS * HERD_LEASES; id++) {
-            answers.add(fresh.api()
+        ArrayDeque<ListenableFuture<LeaseGrantResponse>> responses = new ArrayDeque<>();
+        for (int id = 1; id <= HERD_STREAMS * LEASES_PER_STREAM; id++) {
+            responses.add(fresh.api()
                     .asyncLease()
                     .leaseGrant(LeaseGrantRequest.newBuilder()
                             .setID(id)
-                            .setTTL(HERD_SECONDS)
+                            .setTTL(HERD_TTL_SECONDS)
                             .build()));
-            if (answers.size() == 1000) {
-                var _ = Futures.getUnchecked(answers.remove());
+            if (responses.size() == 1000) {
+                var _ = Futures.getUnchecked(responses.remove());
             }
         }
-        answers.forEach(Futures::getUnchecked);
+        responses.forEach(Futures::getUnchecked);
     }
 }

@@ -28,16 +28,16 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** A holder that keeps renewing keeps its lock through stalls and write bursts, and loses it once it stops. */
+/** A holder that keeps renewing keeps its lock through disk stalls and write bursts, and loses it when it stops. */
 @Timeout(120)
 final class LeaseSafetyTest {
     private static final int MEMBERS = 3;
     private static final long TTL_SECONDS = 4;
 
     /** Longer than the TTL plus the second that a new leader adds. */
-    private static final Duration FAULT = Duration.ofSeconds(6);
+    private static final Duration FAULT_DURATION = Duration.ofSeconds(6);
 
-    /** In each direction. */
+    /** One-way latency between members. */
     private static final Duration PEER_DELAY = Duration.ofMillis(25);
 
     private static final int WRITERS = 500;
@@ -47,14 +47,14 @@ final class LeaseSafetyTest {
     private final List<ApiClient> clients;
     private final int leader;
     private final int follower;
-    private final int other;
+    private final int otherFollower;
 
     LeaseSafetyTest() throws StartFailure {
         cluster = LocalCluster.start(MEMBERS);
         clients = cluster.endpoints().stream().map(LeaseSafetyTest::connect).toList();
         leader = cluster.leader();
         follower = (leader + 1) % MEMBERS;
-        other = (leader + 2) % MEMBERS;
+        otherFollower = (leader + 2) % MEMBERS;
     }
 
     private static ApiClient connect(String endpoint) {
@@ -68,15 +68,15 @@ final class LeaseSafetyTest {
         cluster.close();
     }
 
-    private ContestedLock lockHeldThrough(int member) {
-        return new ContestedLock("lock" + member, TTL_SECONDS, clients.get(member), clients.get(other));
+    private ContendedLock lockHeldThrough(int member) {
+        return new ContendedLock("lock" + member, TTL_SECONDS, clients.get(member), clients.get(otherFollower));
     }
 
     @Test
-    void a_holder_keeps_its_lock_while_the_disk_of_the_leader_stalls() throws Exception {
-        try (ContestedLock lock = lockHeldThrough(follower)) {
+    void holder_keeps_its_lock_during_a_leader_disk_stall() throws Exception {
+        try (ContendedLock lock = lockHeldThrough(follower)) {
             cluster.member(leader).disk().freeze();
-            lock.assertHeldFor(FAULT);
+            lock.assertHeldFor(FAULT_DURATION);
             cluster.member(leader).disk().repair();
             lock.assertHeldFor(Duration.ofSeconds(1));
             lock.assertExpiresAfterItsTtl();
@@ -84,16 +84,16 @@ final class LeaseSafetyTest {
     }
 
     @Test
-    void a_holder_keeps_its_lock_while_the_disk_of_its_follower_stalls() {
-        try (ContestedLock lock = lockHeldThrough(follower)) {
+    void holder_keeps_its_lock_during_a_follower_disk_stall() {
+        try (ContendedLock lock = lockHeldThrough(follower)) {
             cluster.member(follower).disk().freeze();
-            lock.assertHeldFor(FAULT.plusSeconds(2)); // the member notices the stall after two seconds
+            lock.assertHeldFor(FAULT_DURATION.plusSeconds(2)); // the member detects the stall after two seconds
             lock.assertRenewalsAreAcknowledged();
         }
     }
 
     @Test
-    void holders_keep_their_locks_through_a_write_burst_between_distant_members() {
+    void holders_keep_their_locks_during_a_write_burst_with_high_peer_latency() {
         for (int from = 0; from < MEMBERS; from++) {
             for (int to = 0; to < MEMBERS; to++) {
                 cluster.firewall().delay(from, to, PEER_DELAY);
@@ -102,13 +102,13 @@ final class LeaseSafetyTest {
         AtomicBoolean writing = new AtomicBoolean(true);
         LongAdder written = new LongAdder();
         PutRequest put = ApiClient.putRequest("burst", ByteString.copyFrom(new byte[VALUE_BYTES]));
-        try (ContestedLock lock = lockHeldThrough(follower);
-                ContestedLock atLeader = lockHeldThrough(leader);
+        try (ContendedLock lock = lockHeldThrough(follower);
+                ContendedLock atLeader = lockHeldThrough(leader);
                 ApiClient writers = connect(cluster.member(leader).endpoint())) {
             for (int i = 0; i < WRITERS; i++) {
                 keepWriting(writers, put, writing, written);
             }
-            lock.assertHeldFor(FAULT);
+            lock.assertHeldFor(FAULT_DURATION);
             lock.assertRenewalsAreAcknowledged();
             atLeader.assertHeldFor(Duration.ZERO);
             atLeader.assertRenewalsAreAcknowledged();
@@ -122,7 +122,7 @@ final class LeaseSafetyTest {
         ListenableFuture<PutResponse> response = api.asyncKv().put(put);
         response.addListener(
                 () -> {
-                    if (response.state() == Future.State.SUCCESS) { // an overloaded server may time writes out
+                    if (response.state() == Future.State.SUCCESS) { // writes may time out under overload
                         written.increment();
                     }
                     if (writing.get()) {
@@ -133,7 +133,7 @@ final class LeaseSafetyTest {
     }
 
     @Test
-    void a_leader_that_is_behind_does_not_renew_a_lease_whose_revocation_was_acknowledged() {
+    void lagging_leader_does_not_renew_a_revoked_lease() {
         ApiClient atLeader = clients.get(leader);
         var _ = clients.get(follower).revision();
         try (RenewalCall renewals = RenewalCall.open(atLeader)) {
@@ -143,7 +143,7 @@ final class LeaseSafetyTest {
                     .lease()
                     .leaseRevoke(LeaseRevokeRequest.newBuilder().setID(lease).build());
             CompletableFuture<Long> ttl = CompletableFuture.supplyAsync(() -> renewals.renew(lease));
-            // Gives the leader the time to respond from its outdated state.
+            // Give the leader time to respond from its stale state.
             var _ = ttl.copy().completeOnTimeout(0L, 300, TimeUnit.MILLISECONDS).join();
             cluster.member(leader).disk().repair();
             assertThat(ttl.join()).isZero();

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @OnEveryServer(Members.ONE_AND_THREE)
 class LockServiceTest {
     private static final ByteString NAME = ByteString.copyFromUtf8("n");
-    private static final Duration SOON = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     @RegisterExtension
     final FreshServer fresh;
@@ -59,11 +59,12 @@ class LockServiceTest {
     }
 
     private static void awaitQueue(ApiClient api, int length) {
-        Await.until("a queue of " + length, SOON, () -> queue(api).size() == length);
+        Await.until(
+                "a lock queue of length " + length, TIMEOUT, () -> queue(api).size() == length);
     }
 
     @Test
-    void a_lock_goes_to_those_who_wait_in_their_order() {
+    void lock_is_granted_in_fifo_order() {
         List<ListenableFuture<LockResponse>> calls = new ArrayList<>();
         for (int i = 1; i <= 5; i++) {
             calls.add(lock(fresh.api()));
@@ -78,61 +79,63 @@ class LockServiceTest {
     }
 
     @Test
-    void who_gives_up_waiting_leaves_the_queue() {
+    void canceled_waiter_leaves_the_queue() {
         LockResponse held = Futures.getUnchecked(lock(fresh.api()));
-        ListenableFuture<LockResponse> impatient = lock(fresh.api());
+        ListenableFuture<LockResponse> canceledWaiter = lock(fresh.api());
         awaitQueue(fresh.api(), 2);
-        ListenableFuture<LockResponse> patient = lock(fresh.api());
+        ListenableFuture<LockResponse> waiter = lock(fresh.api());
         awaitQueue(fresh.api(), 3);
-        assertThat(impatient.cancel(true)).isTrue();
+        assertThat(canceledWaiter.cancel(true)).isTrue();
         awaitQueue(fresh.api(), 2);
         var _ = fresh.api().delete(held.getKey().toStringUtf8());
-        assertThat(Futures.getUnchecked(patient).getKey())
+        assertThat(Futures.getUnchecked(waiter).getKey())
                 .isEqualTo(queue(fresh.api()).getFirst().getKey());
     }
 
-    /** What the waiter came with is too old by then to delete anything. On etcd its key stays as long as its lease. */
+    /**
+     * The waiter's auth revision is by then too old to delete its key. On etcd the key remains until its lease expires.
+     */
     @Test
-    void who_gives_up_waiting_leaves_the_queue_also_if_users_have_changed() {
+    void canceled_waiter_leaves_the_queue_after_an_auth_change() {
         ApiClient root = Accounts.enable(fresh.api());
         var _ = Futures.getUnchecked(lock(root));
-        ListenableFuture<LockResponse> impatient = lock(root);
+        ListenableFuture<LockResponse> canceledWaiter = lock(root);
         awaitQueue(root, 2);
         Accounts.addUser(root, "another");
-        assertThat(impatient.cancel(true)).isTrue();
+        assertThat(canceledWaiter.cancel(true)).isTrue();
         if (fresh.kind().isNightjar()) {
             awaitQueue(root, 1);
         }
     }
 
     @Test
-    void an_observer_hears_of_each_leader_and_what_it_says() {
+    void observer_receives_every_leader_and_proclaimed_value() {
         Iterator<LeaderResponse> observed = fresh.api()
                 .election()
                 .observe(LeaderRequest.newBuilder().setName(NAME).build());
         CampaignResponse first = campaign("one");
-        assertThat(said(observed)).isEqualTo("one");
+        assertThat(nextValue(observed)).isEqualTo("one");
         var _ = fresh.api()
                 .election()
                 .proclaim(ProclaimRequest.newBuilder()
                         .setLeader(first.getLeader())
                         .setValue(ByteString.copyFromUtf8("two"))
                         .build());
-        assertThat(said(observed)).isEqualTo("two");
+        assertThat(nextValue(observed)).isEqualTo("two");
         var _ = fresh.api()
                 .election()
                 .resign(ResignRequest.newBuilder().setLeader(first.getLeader()).build());
         var _ = campaign("three");
-        assertThat(said(observed)).isEqualTo("three");
+        assertThat(nextValue(observed)).isEqualTo("three");
     }
 
     @Test
-    void a_leader_that_speaks_without_naming_its_lease_still_does_not_lead_for_ever() {
-        CampaignResponse won = campaign("one");
+    void proclaim_without_a_lease_keeps_the_leader_key_leased() {
+        CampaignResponse elected = campaign("one");
         var _ = fresh.api()
                 .election()
                 .proclaim(ProclaimRequest.newBuilder()
-                        .setLeader(won.getLeader().toBuilder().clearLease())
+                        .setLeader(elected.getLeader().toBuilder().clearLease())
                         .setValue(ByteString.copyFromUtf8("two"))
                         .build());
         KeyValue leader = queue(fresh.api()).getFirst();
@@ -149,7 +152,7 @@ class LockServiceTest {
                         .build());
     }
 
-    private static String said(Iterator<LeaderResponse> observed) {
+    private static String nextValue(Iterator<LeaderResponse> observed) {
         return observed.next().getKv().getValue().toStringUtf8();
     }
 }

@@ -3,7 +3,7 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * Leases as clients see them: how long they last, and what becomes of their keys. Start reading at
+ * Lease expiry and renewal, and the lock and election services built on leases. Start reading at
  * {@code LeaseExpiryTest}.
  */
 @NullMarked

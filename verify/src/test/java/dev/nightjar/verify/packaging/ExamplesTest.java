@@ -38,7 +38,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class ExamplesTest {
     private static final Path ROOT = ToolCache.module().resolve("..").normalize();
     private static final Path REPOSITORY = ToolCache.module().resolve("target/tools/maven-repository");
-    private static final Duration BUILD_LIMIT = Duration.ofMinutes(10);
+    private static final Duration BUILD_TIMEOUT = Duration.ofMinutes(10);
     private static final String OLDER_JAVA = "java-17";
     private static final String BASELINE = "-without-nightjar";
     private static final String DEPENDENCIES = "target/dependencies.txt";
@@ -71,7 +71,7 @@ class ExamplesTest {
 
         String java25 = System.getProperty("java.home");
         maven(java25, "--threads=2", "--projects=!" + OLDER_JAVA);
-        String older = Commands.run(ROOT, BUILD_LIMIT, List.of("bash", "-c", ". config/find-jdk && find_older_jdk"));
+        String older = Commands.run(ROOT, BUILD_TIMEOUT, List.of("bash", "-c", ". config/find-jdk && find_older_jdk"));
         maven(older.strip(), "--projects=" + OLDER_JAVA, "-Dnightjar.java.home=" + java25);
     }
 
@@ -103,7 +103,7 @@ class ExamplesTest {
         }
     }
 
-    /** Writes a project without sources that has all dependencies of the example but ours. */
+    /** Writes a project without sources that has the example's dependencies except Nightjar. */
     private static void writeBaseline(String example) throws IOException {
         String pom = Files.readString(copies.resolve(example).resolve("pom.xml"));
         assertThat(pom).as(example).contains("<version>" + PublishedArtifacts.version() + "</version>");
@@ -135,13 +135,13 @@ class ExamplesTest {
                 javaHome,
                 "MAVEN_OPTS",
                 System.getenv().getOrDefault("MAVEN_OPTS", "") + " -XX:TieredStopAtLevel=1");
-        Commands.Result result = Commands.attempt(copies, BUILD_LIMIT, command, environment);
+        Commands.Result result = Commands.attempt(copies, BUILD_TIMEOUT, command, environment);
         assertThat(result.exitCode())
                 .as("%s%n%s", result.output(), result.errors())
                 .isZero();
     }
 
-    /** One test for each test of an example, so that they are counted. */
+    /** Reports each test of each example as a dynamic test, so that it appears in the results. */
     @TestFactory
     List<DynamicTest> the_tests_of_the_examples_pass() throws IOException {
         List<DynamicTest> tests = new ArrayList<>();
@@ -159,7 +159,7 @@ class ExamplesTest {
     }
 
     @Test
-    void the_example_for_an_older_java_ran_on_one() throws IOException {
+    void java_17_example_ran_on_an_older_jdk() throws IOException {
         assertThat(reports(OLDER_JAVA)).containsPattern("name=\"java.specification.version\" value=\"(17|21)\"");
     }
 
@@ -175,11 +175,11 @@ class ExamplesTest {
 
     @ParameterizedTest
     @MethodSource("examples")
-    void nightjar_changes_no_other_dependency_but_slf4j(String example) throws IOException {
+    void nightjar_changes_no_other_dependency_except_slf4j(String example) throws IOException {
         assertThat(otherDependencies(example)).isNotEmpty().isEqualTo(otherDependencies(example + BASELINE));
     }
 
-    /** Returns group, artifact, version and scope of each. */
+    /** Returns the coordinates and scope of each dependency other than Nightjar and slf4j-api. */
     private static List<String> otherDependencies(String project) throws IOException {
         return Files.readAllLines(copies.resolve(project).resolve(DEPENDENCIES)).stream()
                 .map(line -> line.strip().replaceFirst("[\\s\\e].*", ""))

@@ -39,10 +39,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Uses each feature that needs a library of its own, because relocation and minimization can break any of them. */
+/** Exercises each feature that needs its own library, because relocation and minimization can break any of them. */
 @Tag(PublishedArtifacts.TAG)
 class ShadedServerTest {
-    private static final Duration LIMIT = ServerUnderTest.START_LIMIT;
+    private static final Duration TIMEOUT = ServerUnderTest.START_LIMIT;
 
     @TempDir
     Path directory;
@@ -50,7 +50,7 @@ class ShadedServerTest {
     private final List<ServerUnderTest> servers = new ArrayList<>();
 
     @AfterEach
-    void nothing_failed_to_link() {
+    void assertNoLinkageErrors() {
         servers.forEach(ServerUnderTest::close);
         for (ServerUnderTest server : servers) {
             assertThat(server.output().lines())
@@ -58,16 +58,16 @@ class ShadedServerTest {
         }
     }
 
-    private ServerUnderTest embedded(String... flags) {
+    private ServerUnderTest newEmbeddedServer(String... flags) {
         ServerUnderTest server = new EmbeddedProcess(directory.resolve("server" + servers.size()), List.of(flags));
         servers.add(server);
         return server;
     }
 
     @Test
-    void the_log_is_short_and_settings_for_the_hosts_libraries_have_no_effect() throws IOException {
+    void log_is_concise_and_host_library_properties_are_ignored() throws IOException {
         Path prometheus = Files.writeString(directory.resolve("p"), "io.prometheus.metrics.exemplars_enabled=bad");
-        ServerUnderTest server = embedded(
+        ServerUnderTest server = newEmbeddedServer(
                 "-Dslf4j.provider=ch.qos.logback.classic.spi.LogbackServiceProvider",
                 "-Dprometheus.config=" + prometheus,
                 "-Dio.prometheus.metrics.histogram_native_initial_schema=bad",
@@ -79,7 +79,7 @@ class ShadedServerTest {
         }
         var _ = server.terminate();
 
-        // SLF4J notes the property itself, and a busy machine is warned of slow requests.
+        // Ignore SLF4J's notice about the property, and slow-request warnings on a loaded machine.
         assertThat(server.output().lines())
                 .filteredOn(line -> !line.startsWith("SLF4J(I)") && !line.equals(ServerUnderTest.READY))
                 .filteredOn(line -> !line.contains(" took too long") && !line.contains(" -- slow "))
@@ -91,7 +91,7 @@ class ShadedServerTest {
     @Test
     void gateway_metrics_profiles_reflection_and_tracing_work() throws IOException {
         try (TraceCollector collector = new TraceCollector()) {
-            ServerUnderTest server = embedded(
+            ServerUnderTest server = newEmbeddedServer(
                     "--enable-pprof=true",
                     "--enable-distributed-tracing=true",
                     "--distributed-tracing-address=" + collector.address(),
@@ -130,9 +130,9 @@ class ShadedServerTest {
     }
 
     @Test
-    void client_certificates_passwords_and_signed_tokens_work() {
+    void client_certificates_passwords_and_jwt_work() {
         CertificateFiles files = new CertificateFiles(directory.resolve("tls"));
-        ServerUnderTest server = embedded(
+        ServerUnderTest server = newEmbeddedServer(
                 "--cert-file=" + files.certificate("server"),
                 "--key-file=" + files.key("server"),
                 "--trusted-ca-file=" + files.authority(),
@@ -141,10 +141,10 @@ class ShadedServerTest {
                 "--auth-token=jwt,sign-method=ES256,priv-key=" + files.key("server"));
         server.start();
 
-        CertificateFiles others = new CertificateFiles(directory.resolve("others"));
+        CertificateFiles untrustedFiles = new CertificateFiles(directory.resolve("others"));
         try (ApiClient api = new ApiClient(server.endpoint(), files.client("client"));
-                ApiClient stranger = new ApiClient(server.endpoint(), trustingClient(others))) {
-            assertThatThrownBy(() -> stranger.put("a", "1")).hasMessageStartingWith("UNAVAILABLE");
+                ApiClient untrusted = new ApiClient(server.endpoint(), trustingClient(untrustedFiles))) {
+            assertThatThrownBy(() -> untrusted.put("a", "1")).hasMessageStartingWith("UNAVAILABLE");
             assertThat(Accounts.enable(api).put("a", "1")).isEqualTo(2);
             assertThat(Accounts.token(api, Accounts.ROOT)).startsWith("eyJ");
         }
@@ -164,14 +164,14 @@ class ShadedServerTest {
     }
 
     @Test
-    void a_member_found_by_discovery_sends_a_snapshot_over_automatic_tls_and_restarts_from_it() {
-        ServerUnderTest discovery = embedded();
+    void discovery_auto_tls_snapshot_transfer_and_restart_work() {
+        ServerUnderTest discovery = newEmbeddedServer();
         discovery.start();
         try (ApiClient api = new ApiClient(discovery.endpoint())) {
             var _ = api.put("/_etcd/registry/t/_config/size", "1");
         }
         String firstPeer = "https://127.0.0.1:" + Ports.free();
-        ServerUnderTest first = member(
+        ServerUnderTest first = newMember(
                 "first",
                 firstPeer,
                 "--initial-cluster=",
@@ -183,7 +183,7 @@ class ShadedServerTest {
         String secondPeer = "https://127.0.0.1:" + Ports.free();
         try (ApiClient api = new ApiClient(first.endpoint())) {
             // The log is truncated at the second snapshot.
-            Await.until("three snapshots", LIMIT, () -> {
+            Await.until("three snapshots", TIMEOUT, () -> {
                 var _ = api.put("a", "1");
                 return first.output().lines().stream()
                                 .filter(line -> line.contains("saved snapshot"))
@@ -195,7 +195,7 @@ class ShadedServerTest {
                             .addPeerURLs(secondPeer)
                             .build());
         }
-        ServerUnderTest second = member(
+        ServerUnderTest second = newMember(
                 "second",
                 secondPeer,
                 "--initial-cluster=first=" + firstPeer + ",second=" + secondPeer,
@@ -213,14 +213,14 @@ class ShadedServerTest {
         }
     }
 
-    private ServerUnderTest member(String name, String peerUrl, String... more) {
+    private ServerUnderTest newMember(String name, String peerUrl, String... extraFlags) {
         List<String> flags = new ArrayList<>(List.of(
                 "--name=" + name,
                 "--peer-auto-tls=true",
                 "--snapshot-count=10",
                 "--listen-peer-urls=" + peerUrl,
                 "--initial-advertise-peer-urls=" + peerUrl));
-        flags.addAll(List.of(more));
-        return embedded(flags.toArray(String[]::new));
+        flags.addAll(List.of(extraFlags));
+        return newEmbeddedServer(flags.toArray(String[]::new));
     }
 }

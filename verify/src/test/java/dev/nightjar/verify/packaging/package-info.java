@@ -1,4 +1,4 @@
-/** Tests of the published jars as users get them. */
+/** Tests of the published, shaded jars. */
 @NullMarked
 package dev.nightjar.verify.packaging;
 

@@ -17,15 +17,15 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
-/** A setting that is read from a flag and then forgotten would be a promise that nobody keeps. */
-class SettingsUseTest {
+/** Detects settings that are parsed from a flag but never used. */
+class UnusedSettingsTest {
     private static final String CONFIG = "dev.nightjar.server.config.";
 
-    /** Shows all of them, which is no use of them. */
-    private static final String START_LINE = "dev.nightjar.launcher.StartupConfigLog";
+    /** Logs every setting, which does not count as a use. */
+    private static final String STARTUP_LOG_CLASS = "dev.nightjar.launcher.StartupConfigLog";
 
-    /** What only the log shows; the help of their flags says that they have no effect. */
-    private static final Set<String> SHOWN_ONLY = Set.of(
+    /** Settings that are only logged. Their flags are documented as having no effect. */
+    private static final Set<String> LOGGED_ONLY = Set.of(
             "Discovery$Timeouts.dialTimeout",
             "ServerConfig$Raft.initialElectionTickAdvance",
             "ServerConfig$Raft.preVote",
@@ -34,7 +34,7 @@ class SettingsUseTest {
             "ServerConfig$Storage.maxWals");
 
     @Test
-    void every_setting_has_a_user_or_is_known_to_have_no_effect() {
+    void every_setting_is_used_or_documented_as_ignored() {
         Set<String> unused = new ClassFileImporter()
                         .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
                         .importPackages("dev.nightjar.server", "dev.nightjar.launcher")
@@ -48,17 +48,17 @@ class SettingsUseTest {
                         .filter(setting -> !isUsed(setting))
                         .map(setting -> setting.getFullName().substring(CONFIG.length()))
                         .collect(Collectors.toCollection(TreeSet::new));
-        assertThat(unused).containsExactlyInAnyOrderElementsOf(SHOWN_ONLY);
+        assertThat(unused).containsExactlyInAnyOrderElementsOf(LOGGED_ONLY);
     }
 
     private static boolean isUsed(JavaField setting) {
         JavaClass owner = setting.getOwner();
-        boolean withinItsRecord = setting.getAccessesToSelf().stream()
+        boolean usedByOwner = setting.getAccessesToSelf().stream()
                 .map(access -> access.getOrigin().getName())
                 .anyMatch(method -> !method.equals(setting.getName()) && !method.equals("<init>"));
-        return withinItsRecord
+        return usedByOwner
                 || owner.getMethod(setting.getName()).getAccessesToSelf().stream()
                         .map(JavaAccess::getOriginOwner)
-                        .anyMatch(user -> !user.getName().equals(START_LINE));
+                        .anyMatch(caller -> !caller.getName().equals(STARTUP_LOG_CLASS));
     }
 }

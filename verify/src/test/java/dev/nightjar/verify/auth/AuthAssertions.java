@@ -14,32 +14,36 @@ import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.WatchCall;
 
-/** What somebody without the right credentials is told. Stateless. */
-final class Refusals {
+/** Assertions on authentication and authorization errors. */
+final class AuthAssertions {
     static final String INVALID_TOKEN = "etcdserver: invalid auth token";
     static final String OLD_REVISION = "etcdserver: revision of auth store is old";
     static final String DENIED = "etcdserver: permission denied";
 
-    private Refusals() {}
+    private AuthAssertions() {}
 
-    static void assertReads(ApiClient api, String key) {
+    static void assertCanRead(ApiClient api, String key) {
         var _ = api.kv().range(range(key));
     }
 
-    /** @param refusal the code, a colon and the text */
-    static void assertCannotRead(ApiClient api, String key, String refusal) {
-        assertThatThrownBy(() -> api.kv().range(range(key))).hasMessage(refusal);
+    /**
+     * Asserts that reading the key fails.
+     *
+     * @param expectedError the status as "CODE: description"
+     */
+    static void assertCannotRead(ApiClient api, String key, String expectedError) {
+        assertThatThrownBy(() -> api.kv().range(range(key))).hasMessage(expectedError);
     }
 
     private static RangeRequest range(String key) {
         return RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)).build();
     }
 
-    /** Clients compare the whole text. */
-    static void assertCannotWatch(WatchCall call, WatchCreateRequest.Builder request, String code, String text) {
-        WatchResponse refused = call.created(request);
-        assertThat(refused.getCanceled()).isTrue();
-        assertThat(refused.getWatchId()).isEqualTo(-1);
-        assertThat(refused.getCancelReason()).isEqualTo("rpc error: code = " + code + " desc = " + text);
+    /** Asserts that the watch is rejected. Checks the entire cancel reason, because clients match it exactly. */
+    static void assertCannotWatch(WatchCall call, WatchCreateRequest.Builder request, String code, String description) {
+        WatchResponse response = call.created(request);
+        assertThat(response.getCanceled()).isTrue();
+        assertThat(response.getWatchId()).isEqualTo(-1);
+        assertThat(response.getCancelReason()).isEqualTo("rpc error: code = " + code + " desc = " + description);
     }
 }

@@ -24,11 +24,11 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The commands of etcdctl for users, roles, leases, locks and elections, by users, and what it prints. */
+/** etcdctl's user, role, lease, lock and election commands with authentication enabled. */
 @ByEveryEntrance
 @Tag("go")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
-class EtcdctlUsersTest {
+class EtcdctlAuthTest {
     private static final String DENIED = "Error: etcdserver: permission denied";
 
     @TempDir
@@ -37,25 +37,26 @@ class EtcdctlUsersTest {
     @RegisterExtension
     final FreshServer fresh;
 
-    private final Etcdctl nobody;
+    private final Etcdctl anonymous;
     private final Etcdctl root;
     private final Etcdctl user;
 
-    EtcdctlUsersTest(ServerKind kind, Entrance entrance) {
+    EtcdctlAuthTest(ServerKind kind, Entrance entrance) {
         fresh = new FreshServer(kind, entrance, "--bcrypt-cost=4");
-        nobody = Etcdctl.anonymous(fresh);
-        root = nobody.as("root");
-        user = nobody.as("user");
+        anonymous = Etcdctl.anonymous(fresh);
+        root = anonymous.as("root");
+        user = anonymous.as("user");
     }
 
-    /** The user may read and write what begins with "own/", and read "seen". */
+    /** Creates a user that can read and write the prefix "own/" and read the key "seen". */
     @BeforeEach
-    void switch_authentication_on() {
-        assertThat(nobody.run("auth", "status")).isEqualTo("Authentication Status: false\nAuthRevision: 1\n");
-        assertThat(nobody.fail("auth", "enable")).contains("Error: etcdserver: root user does not exist");
-        assertThat(nobody.run("user", "add", "root:root")).isEqualTo("User root created\n");
-        // Which makes the role root as well.
-        assertThat(nobody.run("auth", "enable")).isEqualTo("Authentication Enabled\n");
+    void enableAuth() {
+        assertThat(anonymous.run("auth", "status")).isEqualTo("Authentication Status: false\nAuthRevision: 1\n");
+        assertThat(anonymous.runExpectingFailure("auth", "enable"))
+                .contains("Error: etcdserver: root user does not exist");
+        assertThat(anonymous.run("user", "add", "root:root")).isEqualTo("User root created\n");
+        // etcdctl also creates the root role.
+        assertThat(anonymous.run("auth", "enable")).isEqualTo("Authentication Enabled\n");
         assertThat(root.run("auth", "status")).isEqualTo("Authentication Status: true\nAuthRevision: 4\n");
         assertThat(root.run("role", "add", "role")).isEqualTo("Role role created\n");
         String updated = "Role role updated\n";
@@ -71,32 +72,33 @@ class EtcdctlUsersTest {
 
     @Test
     void users_and_roles() throws IOException {
-        assertTheUserDoesWhatItsRoleAllows();
-        assertUsersAndRolesAreShown();
-        assertThePasswordChanges();
+        assertRoleIsEnforced();
+        assertUsersAndRolesAreListed();
+        assertPasswordChange();
         assertThat(root.run("role", "revoke-permission", "role", "own/", "--prefix"))
                 .isEqualTo("Permission of range [own/, own0) is revoked from role role\n");
         assertThat(root.run("user", "revoke-role", "user", "role")).isEqualTo("Role role is revoked from user user\n");
         assertThat(root.run("user", "get", "user")).isEqualTo("User: user\nRoles:\n");
         assertThat(root.run("role", "delete", "role")).isEqualTo("Role role deleted\n");
         assertThat(root.run("user", "delete", "user")).isEqualTo("User user deleted\n");
-        assertThat(root.fail("user", "delete", "root")).contains("Error: etcdserver: invalid auth management");
+        assertThat(root.runExpectingFailure("user", "delete", "root"))
+                .contains("Error: etcdserver: invalid auth management");
         assertThat(root.run("auth", "disable")).isEqualTo("Authentication Disabled\n");
-        assertThat(nobody.run("get", "own/a")).isEqualTo("own/a\n1\n");
+        assertThat(anonymous.run("get", "own/a")).isEqualTo("own/a\n1\n");
     }
 
-    private void assertTheUserDoesWhatItsRoleAllows() {
+    private void assertRoleIsEnforced() {
         assertThat(user.run("put", "own/a", "1")).isEqualTo("OK\n");
         assertThat(user.run("get", "seen")).isEmpty();
-        assertThat(user.fail("put", "seen", "1")).contains(DENIED);
-        assertThat(user.fail("get", "own/a", "--from-key")).contains(DENIED);
-        assertThat(user.fail("user", "list")).contains(DENIED);
+        assertThat(user.runExpectingFailure("put", "seen", "1")).contains(DENIED);
+        assertThat(user.runExpectingFailure("get", "own/a", "--from-key")).contains(DENIED);
+        assertThat(user.runExpectingFailure("user", "list")).contains(DENIED);
         assertThat(user.run("user", "get", "user")).isEqualTo("User: user\nRoles: role\n");
-        assertThat(nobody.fail("get", "own/a"))
+        assertThat(anonymous.runExpectingFailure("get", "own/a"))
                 .contains(fresh.entrance().hasPasswords() ? "Error: etcdserver: user name is empty" : DENIED);
     }
 
-    private void assertUsersAndRolesAreShown() {
+    private void assertUsersAndRolesAreListed() {
         var _ = root.run("role", "grant-permission", "role", "write", "z", "--from-key");
         String permissions = """
                 KV Read:
@@ -114,14 +116,14 @@ class EtcdctlUsersTest {
         assertThat(root.run("user", "get", "user", "--detail")).isEqualTo("User: user\n\nRole role\n" + permissions);
     }
 
-    private void assertThePasswordChanges() throws IOException {
+    private void assertPasswordChange() throws IOException {
         Path password = Files.writeString(directory.resolve("password"), "new\n");
         assertThat(root.runWithInput(password, "user", "passwd", "user", "--interactive=false"))
                 .isEqualTo("Password updated\n");
         if (fresh.entrance().hasPasswords()) {
-            assertThat(user.fail("get", "seen"))
+            assertThat(user.runExpectingFailure("get", "seen"))
                     .contains("Error: etcdserver: authentication failed, invalid user ID or password");
-            assertThat(nobody.as("user", "new").run("get", "seen")).isEmpty();
+            assertThat(anonymous.as("user", "new").run("get", "seen")).isEmpty();
         }
     }
 
@@ -138,12 +140,13 @@ class EtcdctlUsersTest {
         String renewed = "lease " + lease + " keepalived with TTL(100)";
         assertThat(user.run("lease", "keep-alive", "--once", lease)).isEqualTo(renewed + "\n");
         try (Etcdctl.Running renewals = user.start("lease", "keep-alive", lease)) {
-            assertThat(renewals.lines(1)).containsExactly(renewed);
+            assertThat(renewals.awaitLines(1)).containsExactly(renewed);
         }
         assertThat(user.run("lease", "revoke", lease)).isEqualTo("lease " + lease + " revoked\n");
         assertThat(user.run("get", "own/a")).isEmpty();
         assertThat(user.run("lease", "timetolive", lease)).isEqualTo("lease " + lease + " already expired\n");
-        assertThat(user.fail("lease", "revoke", lease)).contains("etcdserver: requested lease not found");
+        assertThat(user.runExpectingFailure("lease", "revoke", lease))
+                .contains("etcdserver: requested lease not found");
         assertThat(user.run("lease", "keep-alive", lease)).isEqualTo("lease " + lease + " expired or revoked.\n");
     }
 
@@ -152,22 +155,24 @@ class EtcdctlUsersTest {
         assertThat(user.run("lock", "own/lock", "echo", "held")).isEqualTo("held\n");
         assertThat(user.attempt("lock", "own/lock", "--", "sh", "-c", "exit 7").exitCode())
                 .isEqualTo(7);
-        assertThat(user.fail("lock", "lock", "echo", "held")).contains(DENIED);
+        assertThat(user.runExpectingFailure("lock", "lock", "echo", "held")).contains(DENIED);
         try (Etcdctl.Running holder = user.start("lock", "own/lock")) {
-            String held = holder.lines(1).getFirst();
-            assertThat(held).startsWith("own/lock/");
+            String holderKey = holder.awaitLines(1).getFirst();
+            assertThat(holderKey).startsWith("own/lock/");
             try (Etcdctl.Running waiting = root.start("lock", "own/lock")) {
-                Await.until("a queue of two", Duration.ofSeconds(60), () -> keys("own/lock/") == 2);
-                holder.interrupt();
-                assertThat(waiting.lines(1).getFirst()).startsWith("own/lock/").isNotEqualTo(held);
+                Await.until("two keys in the lock queue", Duration.ofSeconds(60), () -> keys("own/lock/") == 2);
+                holder.terminate();
+                assertThat(waiting.awaitLines(1).getFirst())
+                        .startsWith("own/lock/")
+                        .isNotEqualTo(holderKey);
             }
         }
         try (Etcdctl.Running leader = user.start("elect", "own/election", "one");
                 Etcdctl.Running observer = root.start("elect", "-l", "own/election")) {
-            List<String> elected = leader.lines(2);
+            List<String> elected = leader.awaitLines(2);
             assertThat(elected.getFirst()).startsWith("own/election/");
             assertThat(elected).endsWith("one");
-            assertThat(observer.lines(2)).isEqualTo(elected);
+            assertThat(observer.awaitLines(2)).isEqualTo(elected);
         }
     }
 

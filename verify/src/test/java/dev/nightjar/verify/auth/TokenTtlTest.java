@@ -17,30 +17,30 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Tokens that nobody uses for three seconds. */
+/** Expiry of idle simple tokens. */
 @OnEveryServer
-class TokenLifeTest {
-    private static final long LIFE_SECONDS = 3;
+class TokenTtlTest {
+    private static final long TTL_SECONDS = 3;
 
     @RegisterExtension
     final FreshServer fresh;
 
-    TokenLifeTest(ServerKind kind) {
-        fresh = new FreshServer(kind, "--bcrypt-cost=4", "--auth-token-ttl=" + LIFE_SECONDS);
+    TokenTtlTest(ServerKind kind) {
+        fresh = new FreshServer(kind, "--bcrypt-cost=4", "--auth-token-ttl=" + TTL_SECONDS);
     }
 
     @Test
-    void a_token_lasts_as_long_as_it_is_used_and_a_watch_for_longer() {
+    void idle_token_expires_but_its_watch_continues() {
         Accounts.addUser(fresh.api(), "u", Accounts.ROOT);
         ApiClient root = Accounts.enable(fresh.api());
         ApiClient idle = Accounts.logIn(fresh.api(), "u");
         try (WatchCall call = WatchCall.open(idle)) {
             assertThat(call.created(WatchCall.key("a")).getCanceled()).isFalse();
-            // The only clock here that both sides agree on.
-            long lease = root.grant(2 * LIFE_SECONDS);
-            Await.until("time is over", Duration.ofMinutes(1), () -> root.timeToLive(lease) == -1);
-            Refusals.assertCannotWatch(call, WatchCall.key("a"), "Unauthenticated", Refusals.INVALID_TOKEN);
-            Refusals.assertCannotRead(idle, "a", "UNAUTHENTICATED: " + Refusals.INVALID_TOKEN);
+            // A lease measures time on the server's clock. Polling it keeps root's token alive.
+            long lease = root.grant(2 * TTL_SECONDS);
+            Await.until("the lease has expired", Duration.ofMinutes(1), () -> root.timeToLive(lease) == -1);
+            AuthAssertions.assertCannotWatch(call, WatchCall.key("a"), "Unauthenticated", AuthAssertions.INVALID_TOKEN);
+            AuthAssertions.assertCannotRead(idle, "a", "UNAUTHENTICATED: " + AuthAssertions.INVALID_TOKEN);
             long revision = root.put("a", "1");
             assertThat(call.next().getEvents(0).getKv().getModRevision()).isEqualTo(revision);
         }

@@ -16,8 +16,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The page of guarantees cites only tests that exist. */
-class GuaranteesPageTest {
+/** Checks that docs/operating/guarantees.md cites only tests that exist. */
+class GuaranteesDocTest {
     private static final Path ROOT = Path.of("..");
     private static final Pattern CITATION = Pattern.compile("`(\\w+Test)#(\\w+)`");
 
@@ -29,8 +29,8 @@ class GuaranteesPageTest {
                 files.forEach(sources::add);
             }
         }
-        String page = Files.readString(ROOT.resolve("docs/operating/guarantees.md"));
-        List<MatchResult> citations = CITATION.matcher(page).results().toList();
+        String document = Files.readString(ROOT.resolve("docs/operating/guarantees.md"));
+        List<MatchResult> citations = CITATION.matcher(document).results().toList();
 
         assertThat(citations).isNotEmpty();
         for (MatchResult citation : citations) {

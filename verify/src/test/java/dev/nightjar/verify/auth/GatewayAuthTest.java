@@ -26,19 +26,19 @@ import javax.net.ssl.TrustManagerFactory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The JSON gateway over TLS, where it speaks HTTP/2, and who its callers are. */
+/** Authentication through the JSON gateway, over TLS and HTTP/2. */
 @OnEveryServer
-class GatewayUsersTest {
+class GatewayAuthTest {
     private static final String READ_A = "{\"key\":\"YQ==\"}";
 
     @RegisterExtension
     final FreshServer fresh;
 
-    GatewayUsersTest(ServerKind kind) {
+    GatewayAuthTest(ServerKind kind) {
         fresh = new FreshServer(kind, Entrance.TLS, "--bcrypt-cost=4");
     }
 
-    private static SSLContext trusting(CertificateFiles files) throws Exception {
+    private static SSLContext contextTrusting(CertificateFiles files) throws Exception {
         KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
         trusted.load(null, null);
         try (InputStream pem = Files.newInputStream(files.authority())) {
@@ -65,18 +65,19 @@ class GatewayUsersTest {
     }
 
     @Test
-    void a_token_tells_who_calls() throws Exception {
+    void token_header_authenticates_the_caller() throws Exception {
         Accounts.enable(fresh.api());
         try (HttpClient client = HttpClient.newBuilder()
-                .sslContext(trusting(fresh.certificates()))
+                .sslContext(contextTrusting(fresh.certificates()))
                 .build()) {
-            HttpResponse<String> nobody = post(client, "/v3/kv/range", READ_A);
-            assertThat(nobody.statusCode()).isEqualTo(400);
-            assertThat(nobody.body()).contains("etcdserver: user name is empty");
+            HttpResponse<String> anonymous = post(client, "/v3/kv/range", READ_A);
+            assertThat(anonymous.statusCode()).isEqualTo(400);
+            assertThat(anonymous.body()).contains("etcdserver: user name is empty");
 
-            HttpResponse<String> wrong = post(client, "/v3/kv/range", READ_A, "Authorization", "wrong");
-            assertThat(wrong.statusCode()).isEqualTo(401);
-            assertThat(wrong.headers().firstValue("www-authenticate")).hasValue("etcdserver: invalid auth token");
+            HttpResponse<String> invalidToken = post(client, "/v3/kv/range", READ_A, "Authorization", "wrong");
+            assertThat(invalidToken.statusCode()).isEqualTo(401);
+            assertThat(invalidToken.headers().firstValue("www-authenticate"))
+                    .hasValue("etcdserver: invalid auth token");
 
             String login = "{\"name\":\"%s\",\"password\":\"%s\"}".formatted(Accounts.ROOT, Accounts.ROOT);
             String token = JsonParser.parseString(

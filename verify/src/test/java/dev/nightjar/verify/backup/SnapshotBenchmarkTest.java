@@ -31,29 +31,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a snapshot of many keys costs, and those who write meanwhile. {@code -Dnightjar.keys} and {@code
- * -Dnightjar.value.bytes} make it larger.
+ * Measures the time to save and restore a large snapshot, and the latency of concurrent puts. {@code -Dnightjar.keys}
+ * and {@code -Dnightjar.value.bytes} set the size.
  */
 @Tag("figures")
 @Timeout(value = 30, unit = TimeUnit.MINUTES)
-class SnapshotFiguresTest {
-    private static final Logger LOG = LoggerFactory.getLogger(SnapshotFiguresTest.class);
+class SnapshotBenchmarkTest {
+    private static final Logger LOG = LoggerFactory.getLogger(SnapshotBenchmarkTest.class);
     private static final int KEYS = Integer.getInteger("nightjar.keys", 100_000);
     private static final int VALUE_BYTES = Integer.getInteger("nightjar.value.bytes", 256);
 
     @RegisterExtension
     final FreshServer fresh = new FreshServer(ServerKind.NIGHTJAR);
 
-    /** Puts one after the other until something is done; returns the 99th of a hundred times, in milliseconds. */
-    private double putsUntil(CompletableFuture<?> done) {
-        List<Long> nanos = new ArrayList<>();
+    /** Issues sequential puts until {@code done} completes and returns their p99 latency in milliseconds. */
+    private double measurePutP99Millis(CompletableFuture<?> done) {
+        List<Long> latencyNanos = new ArrayList<>();
         while (!done.isDone()) {
-            long begun = System.nanoTime();
+            long startNanos = System.nanoTime();
             assertThat(fresh.api().put("beside", "value")).isPositive();
-            nanos.add(System.nanoTime() - begun);
+            latencyNanos.add(System.nanoTime() - startNanos);
         }
-        Collections.sort(nanos);
-        return nanos.get(nanos.size() * 99 / 100) / 1e6;
+        Collections.sort(latencyNanos);
+        return latencyNanos.get(latencyNanos.size() * 99 / 100) / 1e6;
     }
 
     private static int hash(ApiClient api, long revision) {
@@ -63,7 +63,7 @@ class SnapshotFiguresTest {
     }
 
     @Test
-    void many_keys_are_saved_and_restored() throws IOException {
+    void large_store_is_saved_and_restored() throws IOException {
         Random random = new Random(1);
         long revision = fresh.api().fill(KEYS, i -> {
             byte[] value = new byte[VALUE_BYTES];
@@ -71,21 +71,22 @@ class SnapshotFiguresTest {
             return ApiClient.putRequest("key/%09d".formatted(i), ByteString.copyFrom(value));
         });
         int hash = hash(fresh.api(), revision);
-        double idle = putsUntil(new CompletableFuture<>().completeOnTimeout(true, 10, TimeUnit.SECONDS));
+        double idleP99Millis =
+                measurePutP99Millis(new CompletableFuture<>().completeOnTimeout(true, 10, TimeUnit.SECONDS));
         Path file = fresh.server().dataDirectory().resolveSibling("snapshot.db");
-        long begun = System.nanoTime();
+        long startNanos = System.nanoTime();
         CompletableFuture<Path> saved = CompletableFuture.supplyAsync(() -> Snapshots.save(fresh.api(), file));
-        double busy = putsUntil(saved);
-        Duration took = Duration.ofNanos(System.nanoTime() - begun);
+        double busyP99Millis = measurePutP99Millis(saved);
+        Duration elapsed = Duration.ofNanos(System.nanoTime() - startNanos);
         LOG.info(
-                "{} keys, {} MB: saved in {}; 99 of 100 puts take {} ms, {} ms meanwhile",
+                "{} keys, {} MB: saved in {}; put p99 {} ms before, {} ms during",
                 KEYS,
                 Files.size(file) / 1_000_000,
-                took,
-                idle,
-                busy);
+                elapsed,
+                idleP99Millis,
+                busyP99Millis);
         try (ServerUnderTest restored = ServerKind.NIGHTJAR.on(file.resolveSibling("restored"), List.of("-Xmx256m"))) {
-            begun = System.nanoTime();
+            startNanos = System.nanoTime();
             assertThat(NightjarProcess.run(
                                     Duration.ofMinutes(10),
                                     List.of("-Xmx256m"),
@@ -95,7 +96,7 @@ class SnapshotFiguresTest {
                                     "--data-dir=" + restored.dataDirectory())
                             .exitCode())
                     .isZero();
-            LOG.info("restored in {} with a heap of 256 MB", Duration.ofNanos(System.nanoTime() - begun));
+            LOG.info("restored in {} with a heap of 256 MB", Duration.ofNanos(System.nanoTime() - startNanos));
             restored.start();
             try (ApiClient api = new ApiClient(restored.endpoint())) {
                 assertThat(hash(api, revision)).isEqualTo(hash);

@@ -24,22 +24,22 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** A lock with a holder that renews its lease through one member, and a second client that waits for it. */
-final class ContestedLock implements AutoCloseable {
+/** A lock whose holder renews its lease through one member while a second client waits for it. */
+final class ContendedLock implements AutoCloseable {
     private static final long RENEWALS_PER_TTL = 3;
-    private static final Duration PATIENCE = Duration.ofSeconds(30);
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
     private final ApiClient holder;
     private final long ttlSeconds;
     private final long lease;
     private final Future<?> renewals;
-    private final Future<Long> handOverNanos;
+    private final Future<Long> contenderAcquiredNanos;
 
-    /** When the last acknowledged grant or renewal was sent. */
+    /** The send time of the last acknowledged grant or renewal. */
     private volatile long sentNanos;
 
-    ContestedLock(String name, long ttlSeconds, ApiClient holder, ApiClient contender) {
+    ContendedLock(String name, long ttlSeconds, ApiClient holder, ApiClient contender) {
         Metadata requireLeader = new Metadata(); // as clientv3 does on its keep-alive stream
         requireLeader.put(Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER), "true");
         this.holder = holder.with(MetadataUtils.newAttachHeadersInterceptor(requireLeader));
@@ -50,7 +50,7 @@ final class ContestedLock implements AutoCloseable {
         renewals = timer.scheduleWithFixedDelay(
                 this::renew, 0, 1000 * ttlSeconds / RENEWALS_PER_TTL, TimeUnit.MILLISECONDS);
         LockResponse _ = Futures.getUnchecked(holder.asyncLock().lock(request(name, lease)));
-        handOverNanos = Futures.transform(
+        contenderAcquiredNanos = Futures.transform(
                 contender.asyncLock().lock(request(name, contenderLease)), _ -> System.nanoTime(), Runnable::run);
     }
 
@@ -68,15 +68,15 @@ final class ContestedLock implements AutoCloseable {
                 sentNanos = now;
             }
         } catch (StatusRuntimeException e) {
-            if (e.getStatus().getCode() != Status.Code.UNAVAILABLE) { // clients retry that one
+            if (e.getStatus().getCode() != Status.Code.UNAVAILABLE) { // clients retry UNAVAILABLE
                 throw e;
             }
         }
     }
 
-    /** Waits for the given time and fails if the second client gets the lock meanwhile. */
-    void assertHeldFor(Duration time) {
-        assertThat(handOverNanos).failsWithin(time).withThrowableOfType(TimeoutException.class);
+    /** Waits for the given time and fails if the contender acquires the lock in the meantime. */
+    void assertHeldFor(Duration duration) {
+        assertThat(contenderAcquiredNanos).failsWithin(duration).withThrowableOfType(TimeoutException.class);
         assertThat(renewals).isNotDone();
     }
 
@@ -85,16 +85,19 @@ final class ContestedLock implements AutoCloseable {
         assertThat(Duration.ofNanos(System.nanoTime() - sentNanos)).isLessThan(Duration.ofSeconds(ttlSeconds));
     }
 
-    /** Stops renewing. The lock must change hands, but not within the TTL of the last acknowledged renewal. */
+    /**
+     * Stops renewing and asserts that the contender acquires the lock, at least one TTL after the last acknowledged
+     * renewal.
+     */
     void assertExpiresAfterItsTtl() throws ExecutionException, InterruptedException, TimeoutException {
         timer.close();
-        long handOver = handOverNanos.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
-        assertThat(Duration.ofNanos(handOver - sentNanos)).isGreaterThanOrEqualTo(Duration.ofSeconds(ttlSeconds));
+        long acquiredNanos = contenderAcquiredNanos.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        assertThat(Duration.ofNanos(acquiredNanos - sentNanos)).isGreaterThanOrEqualTo(Duration.ofSeconds(ttlSeconds));
     }
 
     @Override
     public void close() {
         timer.shutdownNow();
-        handOverNanos.cancel(true);
+        contenderAcquiredNanos.cancel(true);
     }
 }

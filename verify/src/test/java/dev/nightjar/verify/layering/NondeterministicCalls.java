@@ -11,8 +11,8 @@ import com.tngtech.archunit.core.domain.JavaMethodCall;
 import java.util.Map;
 import java.util.Set;
 
-/** Calls by which code reads the world by itself, or makes threads, instead of being handed them; stateless. */
-final class Impurities {
+/** Matches calls that read the clock, a random source or the environment, or that create threads. */
+final class NondeterministicCalls {
     private static final Map<String, Set<String>> METHODS = Map.ofEntries(
             Map.entry("java.lang.System", Set.of("currentTimeMillis", "nanoTime", "getenv", "getProperty", "exit")),
             Map.entry("java.lang.Thread", Set.of("start", "sleep", "ofVirtual", "ofPlatform", "startVirtualThread")),
@@ -37,7 +37,7 @@ final class Impurities {
             Map.entry("java.util.concurrent.CompletableFuture", Set.of("runAsync", "supplyAsync", "delayedExecutor")),
             Map.entry("java.util.concurrent.ForkJoinPool", Set.of("commonPool")));
 
-    private static final Set<String> CONSTRUCTIONS = Set.of(
+    private static final Set<String> CONSTRUCTORS = Set.of(
             "java.lang.Thread",
             "java.util.Random",
             "java.util.SplittableRandom",
@@ -47,20 +47,20 @@ final class Impurities {
             "java.util.concurrent.ScheduledThreadPoolExecutor",
             "java.util.concurrent.ForkJoinPool");
 
-    private Impurities() {}
+    private NondeterministicCalls() {}
 
-    static DescribedPredicate<JavaMethodCall> call() {
+    static DescribedPredicate<JavaMethodCall> methodCall() {
         return DescribedPredicate.describe(
-                "read clock, chance or environment, or make threads",
-                call -> METHODS.getOrDefault(owner(call), Set.of()).contains(call.getName()));
+                "read the clock, randomness or the environment, or create threads",
+                methodCall -> METHODS.getOrDefault(owner(methodCall), Set.of()).contains(methodCall.getName()));
     }
 
-    static DescribedPredicate<JavaConstructorCall> construction() {
+    static DescribedPredicate<JavaConstructorCall> constructorCall() {
         return DescribedPredicate.describe(
-                "make threads or sources of chance", call -> CONSTRUCTIONS.contains(owner(call)));
+                "create threads or random generators", methodCall -> CONSTRUCTORS.contains(owner(methodCall)));
     }
 
-    private static String owner(JavaCall<?> call) {
-        return call.getTargetOwner().getName();
+    private static String owner(JavaCall<?> methodCall) {
+        return methodCall.getTargetOwner().getName();
     }
 }

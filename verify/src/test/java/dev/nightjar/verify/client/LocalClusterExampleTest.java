@@ -18,12 +18,12 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The example of docs/developing/cluster-in-a-test.md, as it is there. */
+/** Runs the example in docs/developing/cluster-in-a-test.md and checks that the document matches it. */
 @Timeout(120)
-class ClusterInATestTest {
-    private static final Path PAGE = Path.of("../docs/developing/cluster-in-a-test.md");
+class LocalClusterExampleTest {
+    private static final Path DOCUMENT = Path.of("../docs/developing/cluster-in-a-test.md");
     private static final Path SOURCE =
-            Path.of("src/test/java", ClusterInATestTest.class.getName().replace('.', '/') + ".java");
+            Path.of("src/test/java", LocalClusterExampleTest.class.getName().replace('.', '/') + ".java");
 
     private final ByteSequence key = bytes("key");
     private final ByteSequence first = bytes("first");
@@ -35,7 +35,7 @@ class ClusterInATestTest {
     }
 
     @Test
-    void the_example_runs() throws Exception {
+    void example_runs() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(3);
                 Client client = Client.builder()
                         .endpoints(cluster.endpoints().toArray(String[]::new))
@@ -57,10 +57,10 @@ class ClusterInATestTest {
     }
 
     @Test
-    void the_page_shows_what_runs() throws IOException {
+    void documented_example_matches_the_source() throws IOException {
         List<String> source = lines(Files.readString(SOURCE));
-        String page = Files.readString(PAGE);
-        String example = page.substring(page.indexOf("```java\n") + 8, page.indexOf("\n}\n```"));
+        String document = Files.readString(DOCUMENT);
+        String example = document.substring(document.indexOf("```java\n") + 8, document.indexOf("\n}\n```"));
         assertThat(source).containsSubsequence(lines(example));
     }
 

@@ -31,97 +31,98 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Signed tokens: good after a restart, but only for as long as no user and no role changes. */
+/** JWTs survive a restart, but become stale when a user or role changes. */
 @OnEveryServer
-class SignedTokenTest {
-    private static final String OLD = "INVALID_ARGUMENT: " + Refusals.OLD_REVISION;
+class JwtTest {
+    private static final String OLD_REVISION_ERROR = "INVALID_ARGUMENT: " + AuthAssertions.OLD_REVISION;
     private static final String SECRET = "a secret of more than thirty-two bytes";
 
     private static final Base64.Encoder BASE64 = Base64.getUrlEncoder().withoutPadding();
 
     @TempDir
-    static Path folder;
+    static Path directory;
 
     @RegisterExtension
     final FreshServer fresh;
 
-    SignedTokenTest(ServerKind kind) throws IOException {
-        Path secret = Files.writeString(folder.resolve("secret"), SECRET);
+    JwtTest(ServerKind kind) throws IOException {
+        Path secret = Files.writeString(directory.resolve("secret"), SECRET);
         fresh = new FreshServer(
                 kind, "--bcrypt-cost=4", "--auth-token=jwt,sign-method=HS256,ttl=10m,priv-key=" + secret);
     }
 
     @Test
-    void a_change_of_users_makes_it_too_old_for_keys() {
+    void user_change_makes_the_token_stale_for_key_access() {
         Accounts.addRole(fresh.api(), "r", Permission.Type.READWRITE, "a", "");
         Accounts.addUser(fresh.api(), "u", "r");
         ApiClient root = Accounts.enable(fresh.api());
         ApiClient user = Accounts.logIn(fresh.api(), "u");
-        Refusals.assertReads(user, "a");
+        AuthAssertions.assertCanRead(user, "a");
         Accounts.addUser(root, "other");
-        Refusals.assertCannotRead(user, "a", OLD);
-        Refusals.assertCannotRead(root, "a", OLD);
-        assertThatThrownBy(() -> user.put("a", "1")).hasMessage(OLD);
+        AuthAssertions.assertCannotRead(user, "a", OLD_REVISION_ERROR);
+        AuthAssertions.assertCannotRead(root, "a", OLD_REVISION_ERROR);
+        assertThatThrownBy(() -> user.put("a", "1")).hasMessage(OLD_REVISION_ERROR);
         assertThat(user.grant(100)).isPositive();
         assertThat(root.auth()
                         .userList(AuthUserListRequest.getDefaultInstance())
                         .getUsersList())
                 .containsExactly("other", "root", "u");
         try (WatchCall call = WatchCall.open(user)) {
-            Refusals.assertCannotWatch(call, WatchCall.key("a"), "InvalidArgument", Refusals.OLD_REVISION);
+            AuthAssertions.assertCannotWatch(call, WatchCall.key("a"), "InvalidArgument", AuthAssertions.OLD_REVISION);
         }
-        Refusals.assertReads(Accounts.logIn(fresh.api(), "u"), "a");
+        AuthAssertions.assertCanRead(Accounts.logIn(fresh.api(), "u"), "a");
     }
 
     @Test
-    void a_restart_takes_nothing_from_it_but_a_time_without_authentication_does() {
+    void token_survives_restart_but_not_disabling_auth() {
         var _ = Accounts.enable(fresh.api());
         String token = Accounts.token(fresh.api(), Accounts.ROOT);
         fresh.server().kill();
         fresh.server().start();
         try (ApiClient api = new ApiClient(fresh.server().endpoint())) {
             ApiClient root = api.withToken(token);
-            Refusals.assertReads(root, "a");
+            AuthAssertions.assertCanRead(root, "a");
             var _ = root.auth().authDisable(AuthDisableRequest.getDefaultInstance());
             var _ = api.auth().authEnable(AuthEnableRequest.getDefaultInstance());
-            Refusals.assertCannotRead(root, "a", OLD);
-            if (fresh.kind().isEtcd()) { // which accepts an old token for everything but keys
+            AuthAssertions.assertCannotRead(root, "a", OLD_REVISION_ERROR);
+            if (fresh.kind().isEtcd()) { // etcd accepts a stale token for everything except key access
                 assertThat(root.grant(100)).isPositive();
             } else {
-                assertThatThrownBy(() -> root.grant(100)).hasMessage(OLD);
+                assertThatThrownBy(() -> root.grant(100)).hasMessage(OLD_REVISION_ERROR);
             }
         }
     }
 
     @Test
-    void it_has_to_say_who_and_since_when_and_be_signed_as_configured() throws GeneralSecurityException {
+    void token_requires_username_revision_and_the_configured_signature() throws GeneralSecurityException {
         var _ = Accounts.enable(fresh.api());
         long revision = fresh.api()
                 .auth()
                 .authStatus(AuthStatusRequest.getDefaultInstance())
                 .getAuthRevision();
-        String good = signed("HS256", "{'username':'root','revision':" + revision + "}");
-        Refusals.assertReads(fresh.api().withToken(good), "a");
-        String unsigned = good.substring(0, good.lastIndexOf('.') + 1);
-        for (String bad : List.of(
-                signed("HS256", "{'revision':" + revision + "}"),
-                signed("HS256", "{'username':'root'}"),
-                signed("HS256", "{'username':1,'revision':" + revision + "}"),
-                signed("HS256", "{'username':'root','revision':'" + revision + "'}"),
-                signed("HS256", "{'username':'root','revision':" + revision + ",'exp':1}"),
-                signed("none", "{'username':'root','revision':" + revision + "}"),
-                signed("HS384", "{'username':'root','revision':" + revision + "}"),
+        String valid = sign("HS256", "{'username':'root','revision':" + revision + "}");
+        AuthAssertions.assertCanRead(fresh.api().withToken(valid), "a");
+        String unsigned = valid.substring(0, valid.lastIndexOf('.') + 1);
+        for (String invalid : List.of(
+                sign("HS256", "{'revision':" + revision + "}"),
+                sign("HS256", "{'username':'root'}"),
+                sign("HS256", "{'username':1,'revision':" + revision + "}"),
+                sign("HS256", "{'username':'root','revision':'" + revision + "'}"),
+                sign("HS256", "{'username':'root','revision':" + revision + ",'exp':1}"),
+                sign("none", "{'username':'root','revision':" + revision + "}"),
+                sign("HS384", "{'username':'root','revision':" + revision + "}"),
                 unsigned,
                 unsigned + "AAAA",
                 "garbage",
                 "a.b.c")) {
-            Refusals.assertCannotRead(fresh.api().withToken(bad), "a", "UNAUTHENTICATED: " + Refusals.INVALID_TOKEN);
+            AuthAssertions.assertCannotRead(
+                    fresh.api().withToken(invalid), "a", "UNAUTHENTICATED: " + AuthAssertions.INVALID_TOKEN);
         }
-        Refusals.assertReads(fresh.api().withToken(good), "a");
+        AuthAssertions.assertCanRead(fresh.api().withToken(valid), "a");
     }
 
-    /** Signed with HMAC-SHA256, whatever it says. */
-    private static String signed(String algorithm, String claims) throws GeneralSecurityException {
+    /** Returns a JWT signed with HMAC-SHA256, regardless of the algorithm in its header. */
+    private static String sign(String algorithm, String claims) throws GeneralSecurityException {
         String input = base64("{'alg':'" + algorithm + "','typ':'JWT'}") + "." + base64(claims);
         Mac mac = Mac.getInstance("HmacSHA256");
         mac.init(new SecretKeySpec(SECRET.getBytes(StandardCharsets.US_ASCII), "HmacSHA256"));

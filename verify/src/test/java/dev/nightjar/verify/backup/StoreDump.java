@@ -25,40 +25,44 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 
-/** All that a client with every right can find out of a server's data, but for the time that leases have left. */
-final class Content {
-    private static final int MOST_TOLD = 3;
+/** A comparable text dump of all data that a root client can read, except the remaining TTL of leases. */
+final class StoreDump {
+    private static final int MAX_REPORTED_DIFFERENCES = 3;
 
-    private Content() {}
+    private StoreDump() {}
 
-    /** @param compacted the compacted revision */
+    /**
+     * Returns the hashes, events, leases, users and roles of a server.
+     *
+     * @param compacted the compact revision; the dump covers all later revisions
+     */
     static List<String> of(ApiClient api, long compacted) {
-        List<String> content = new ArrayList<>();
+        List<String> dump = new ArrayList<>();
         long revision = api.revision();
-        for (long at = compacted + 1; at <= revision; at++) {
+        for (long hashRevision = compacted + 1; hashRevision <= revision; hashRevision++) {
             HashKVResponse hash = api.maintenance()
-                    .hashKV(HashKVRequest.newBuilder().setRevision(at).build());
-            content.add("hash %d at %d, compacted %d"
+                    .hashKV(HashKVRequest.newBuilder().setRevision(hashRevision).build());
+            dump.add("hash %d at %d, compacted %d"
                     .formatted(hash.getHash(), hash.getHashRevision(), hash.getCompactRevision()));
         }
-        content.addAll(events(api, compacted + 1, revision));
+        dump.addAll(events(api, compacted + 1, revision));
         api.lease().leaseLeases(LeaseLeasesRequest.getDefaultInstance()).getLeasesList().stream()
                 .sorted(Comparator.comparingLong(LeaseStatus::getID))
-                .forEach(lease -> content.add(lease(api, lease.getID())));
-        content.addAll(users(api));
-        return content;
+                .forEach(lease -> dump.add(lease(api, lease.getID())));
+        dump.addAll(authState(api));
+        return dump;
     }
 
-    /** Fails with the first few things that one server has and the other has not. */
-    static void requireEqual(List<String> actual, List<String> expected) {
+    /** Asserts that two dumps are equal, reporting only the first few differences. */
+    static void assertEqual(List<String> actual, List<String> expected) {
         List<String> missing = new ArrayList<>(expected);
         missing.removeAll(actual);
         List<String> added = new ArrayList<>(actual);
         added.removeAll(expected);
-        assertThat(missing.stream().limit(MOST_TOLD))
-                .as("added: %s", added.stream().limit(MOST_TOLD).toList())
+        assertThat(missing.stream().limit(MAX_REPORTED_DIFFERENCES))
+                .as("added: %s", added.stream().limit(MAX_REPORTED_DIFFERENCES).toList())
                 .isEmpty();
-        assertThat(added.stream().limit(MOST_TOLD)).isEmpty();
+        assertThat(added.stream().limit(MAX_REPORTED_DIFFERENCES)).isEmpty();
         assertThat(actual).isEqualTo(expected);
     }
 
@@ -83,25 +87,25 @@ final class Content {
                         .setID(id)
                         .setKeys(true)
                         .build());
-        boolean lasts = lease.getTTL() > 0 && lease.getTTL() <= lease.getGrantedTTL();
-        return "lease %d of %d s %s with %s"
+        boolean alive = lease.getTTL() > 0 && lease.getTTL() <= lease.getGrantedTTL();
+        return "lease %d: TTL %d s, %s, keys %s"
                 .formatted(
                         id,
                         lease.getGrantedTTL(),
-                        lasts ? "lasts" : "is over",
+                        alive ? "alive" : "expired",
                         lease.getKeysList().stream()
                                 .map(ByteString::toStringUtf8)
                                 .sorted()
                                 .toList());
     }
 
-    private static List<String> users(ApiClient api) {
-        List<String> found = new ArrayList<>();
+    private static List<String> authState(ApiClient api) {
+        List<String> lines = new ArrayList<>();
         var status = api.auth().authStatus(AuthStatusRequest.getDefaultInstance());
-        found.add("users count: %s, revision %d".formatted(status.getEnabled(), status.getAuthRevision()));
+        lines.add("auth enabled: %s, revision %d".formatted(status.getEnabled(), status.getAuthRevision()));
         for (String user :
                 api.auth().userList(AuthUserListRequest.getDefaultInstance()).getUsersList()) {
-            found.add(user + " is "
+            lines.add(user + " has roles "
                     + api.auth()
                             .userGet(AuthUserGetRequest.newBuilder()
                                     .setName(user)
@@ -110,13 +114,13 @@ final class Content {
         }
         for (String role :
                 api.auth().roleList(AuthRoleListRequest.getDefaultInstance()).getRolesList()) {
-            found.add(role + " may "
+            lines.add(role + " has permissions "
                     + api.auth()
                             .roleGet(AuthRoleGetRequest.newBuilder()
                                     .setRole(role)
                                     .build())
                             .getPermList());
         }
-        return found;
+        return lines;
     }
 }

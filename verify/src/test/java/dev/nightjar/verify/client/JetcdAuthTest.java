@@ -32,25 +32,25 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** jetcd, the client for Java: users, and leases, locks and elections of a user. */
+/** Users, leases, locks and elections with jetcd and authentication enabled. */
 @ByEveryEntrance
-class JetcdUsersTest {
-    private static final long LIMIT_SECONDS = 60;
+class JetcdAuthTest {
+    private static final long TIMEOUT_SECONDS = 60;
 
     @RegisterExtension
     final FreshServer fresh;
 
     private @Nullable Client client;
 
-    JetcdUsersTest(ServerKind kind, Entrance entrance) {
+    JetcdAuthTest(ServerKind kind, Entrance entrance) {
         fresh = new FreshServer(kind, entrance, "--bcrypt-cost=4");
     }
 
-    /** The user may read and write what begins with "own". */
+    /** Logs in as a new user that can read and write the prefix "own". */
     @BeforeEach
-    void make_a_user_and_log_in() throws Exception {
-        try (Client anybody = connect("root", "")) {
-            Auth auth = anybody.getAuthClient();
+    void createUserAndLogIn() throws Exception {
+        try (Client anonymous = connect("root", "")) {
+            Auth auth = anonymous.getAuthClient();
             get(auth.userAdd(bytes("root"), bytes("root")));
             get(auth.userGrantRole(bytes("root"), bytes("root")));
             get(auth.roleAdd(bytes("role")));
@@ -86,7 +86,7 @@ class JetcdUsersTest {
     }
 
     @Test
-    void a_user_may_do_what_its_role_allows() throws Exception {
+    void role_permissions_are_enforced() throws Exception {
         get(client().getKVClient().put(bytes("own"), bytes("1")));
         assertThatThrownBy(() -> get(client().getKVClient().put(bytes("other"), bytes("1"))))
                 .hasMessageContaining("etcdserver: permission denied");
@@ -116,22 +116,22 @@ class JetcdUsersTest {
         assertThat(get(leases.keepAliveOnce(lease)).getTTL()).isEqualTo(60);
         get(leases.revoke(lease));
         assertThat(get(client().getKVClient().get(bytes("own"))).getKvs()).isEmpty();
-        assertOneHoldsTheLock(
+        assertLockIsExclusive(
                 get(leases.grant(60)).getID(), get(leases.grant(60)).getID());
-        assertOneLeads(get(leases.grant(60)).getID());
+        assertElectionWorks(get(leases.grant(60)).getID());
     }
 
-    private void assertOneHoldsTheLock(long one, long other) throws Exception {
+    private void assertLockIsExclusive(long holderLease, long waiterLease) throws Exception {
         Lock locks = client().getLockClient();
-        ByteSequence held = get(locks.lock(bytes("own/lock"), one)).getKey();
-        CompletableFuture<LockResponse> waiting = locks.lock(bytes("own/lock"), other);
-        assertThat(get(locks.lock(bytes("own/lock"), one)).getKey()).isEqualTo(held);
+        ByteSequence holderKey = get(locks.lock(bytes("own/lock"), holderLease)).getKey();
+        CompletableFuture<LockResponse> waiting = locks.lock(bytes("own/lock"), waiterLease);
+        assertThat(get(locks.lock(bytes("own/lock"), holderLease)).getKey()).isEqualTo(holderKey);
         assertThat(waiting).isNotDone();
-        get(locks.unlock(held));
-        assertThat(get(waiting).getKey()).isNotEqualTo(held);
+        get(locks.unlock(holderKey));
+        assertThat(get(waiting).getKey()).isNotEqualTo(holderKey);
     }
 
-    private void assertOneLeads(long lease) throws Exception {
+    private void assertElectionWorks(long lease) throws Exception {
         Election elections = client().getElectionClient();
         ByteSequence name = bytes("own/election");
         LeaderKey leader = get(elections.campaign(name, lease, bytes("one"))).getLeader();
@@ -145,6 +145,6 @@ class JetcdUsersTest {
     }
 
     private static <T> T get(CompletableFuture<T> future) throws Exception {
-        return future.get(LIMIT_SECONDS, TimeUnit.SECONDS);
+        return future.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 }
