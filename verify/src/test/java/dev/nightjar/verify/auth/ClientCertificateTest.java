@@ -36,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 @OnEveryServer
 class ClientCertificateTest {
     @TempDir
-    Path directory = Path.of("");
+    Path untrustedDirectory = Path.of("");
 
     @RegisterExtension
     final FreshServer fresh;
@@ -66,7 +66,7 @@ class ClientCertificateTest {
     void only_certificates_from_the_trusted_ca_are_accepted() throws Exception {
         String endpoint = fresh.server().endpoint();
         CertificateFiles valid = fresh.certificates();
-        CertificateFiles untrusted = new CertificateFiles(directory);
+        CertificateFiles untrusted = new CertificateFiles(untrustedDirectory);
         assertConnectionRejected(new ApiClient(endpoint, tls(valid, null)));
         assertConnectionRejected(new ApiClient(endpoint, tls(valid, untrusted)));
         assertConnectionRejected(new ApiClient(endpoint, tls(untrusted, valid)));

@@ -66,7 +66,7 @@ class ClusterCommandsTest {
     }
 
     private String run(ClusterTool tool, String... arguments) {
-        Commands.Result result = tool.attempt(endpoints, arguments);
+        Commands.Result result = tool.tryRun(endpoints, arguments);
         assertThat(result.exitCode())
                 .as(() -> tool + " " + String.join(" ", arguments) + "\n" + result.errors())
                 .isZero();
@@ -102,7 +102,7 @@ class ClusterCommandsTest {
         String follower = cluster.server((cluster.leader() + 1) % 3).endpoint();
         for (ClusterTool tool : ClusterTool.values()) {
             Path file = directory.resolve(tool + ".db");
-            assertThat(tool.attempt(follower, "snapshot", "save", file.toString())
+            assertThat(tool.tryRun(follower, "snapshot", "save", file.toString())
                             .output())
                     .isEqualTo("Snapshot saved at " + file + "\nServer version 3.7.0\n");
             assertThat(file).isNotEmptyFile();
@@ -114,7 +114,7 @@ class ClusterCommandsTest {
         for (String member : endpoints.split(",", -1)) { // each member checks its own peer connections
             Await.until("the member accepts membership changes", TIMEOUT, () -> {
                 Commands.Result added =
-                        ClusterTool.ETCDCTL.attempt(member, "member", "add", "x", "--peer-urls=http://x:1");
+                        ClusterTool.ETCDCTL.tryRun(member, "member", "add", "x", "--peer-urls=http://x:1");
                 Matcher id = MEMBER_ADDED.matcher(added.output());
                 return id.find()
                         && !run(ClusterTool.ETCDCTL, "member", "remove", id.group(1))
@@ -126,10 +126,10 @@ class ClusterCommandsTest {
             Matcher id = MEMBER_ADDED.matcher(added);
             assertThat(id.find()).isTrue();
             String list = run(tool, "member", "list");
-            Commands.Result promoted = tool.attempt(endpoints, "member", "promote", id.group(1));
+            Commands.Result promoted = tool.tryRun(endpoints, "member", "promote", id.group(1));
             String updated = run(tool, "member", "update", id.group(1), "--peer-urls=http://z:1");
             String removed = run(tool, "member", "remove", id.group(1));
-            Commands.Result removedAgain = tool.attempt(endpoints, "member", "remove", id.group(1));
+            Commands.Result removedAgain = tool.tryRun(endpoints, "member", "remove", id.group(1));
 
             assertThat(normalize(added).replaceAll("=\"[^\"]*x=http://x:1,x=http://y:1[^\"]*\"", "=ALL"))
                     .isEqualTo("""
@@ -157,7 +157,7 @@ class ClusterCommandsTest {
             int leader = cluster.leader();
             int next = (leader + 1) % 3;
             String target = Long.toHexString(cluster.id(next));
-            assertThat(tool.attempt(cluster.server(next).endpoint(), "move-leader", target)
+            assertThat(tool.tryRun(cluster.server(next).endpoint(), "move-leader", target)
                             .errors())
                     .contains("no leader endpoint given at ["
                             + cluster.server(next).endpoint() + "]");
@@ -173,7 +173,7 @@ class ClusterCommandsTest {
         try {
             var _ = new ProcessOutput(holder, directory.resolve("lock.log")).awaitLines(1, TIMEOUT);
             CompletableFuture<Commands.Result> waiting = CompletableFuture.supplyAsync(
-                    () -> ClusterTool.NIGHTJAR_CTL.attempt(hosts[1], "lock", "name", "--", "true"));
+                    () -> ClusterTool.NIGHTJAR_CTL.tryRun(hosts[1], "lock", "name", "--", "true"));
             Await.until(
                     "a second key in the lock queue",
                     TIMEOUT,
@@ -194,7 +194,7 @@ class ClusterCommandsTest {
     @Test
     void check_perf_and_check_datascale_leave_no_keys() {
         String perfOutput = ClusterTool.NIGHTJAR_CTL
-                .attempt(endpoints, "check", "perf", "--duration=1s", "--auto-compact", "--auto-defrag")
+                .tryRun(endpoints, "check", "perf", "--duration=1s", "--auto-compact", "--auto-defrag")
                 .output();
         assertThat(perfOutput).contains("Compacted with revision", "Throughput", "lowest request took", "Stddev");
         assertThat(run(ClusterTool.NIGHTJAR_CTL, "check", "datascale"))

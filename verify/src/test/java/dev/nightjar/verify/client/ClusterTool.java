@@ -24,7 +24,7 @@ enum ClusterTool {
     /** etcdctl, run as a child process. */
     ETCDCTL {
         @Override
-        Commands.Result attempt(String endpoints, String... arguments) {
+        Commands.Result tryRun(String endpoints, String... arguments) {
             List<String> command = new ArrayList<>(List.of(Peers.etcdctl().toString(), "--endpoints=" + endpoints));
             command.addAll(List.of(arguments));
             return Commands.attempt(ToolCache.module(), TIMEOUT, command, Map.of());
@@ -33,7 +33,7 @@ enum ClusterTool {
     /** Nightjar's ctl, run in this JVM. */
     NIGHTJAR_CTL {
         @Override
-        Commands.Result attempt(String endpoints, String... arguments) {
+        Commands.Result tryRun(String endpoints, String... arguments) {
             ByteArrayOutputStream output = new ByteArrayOutputStream();
             ByteArrayOutputStream errors = new ByteArrayOutputStream();
             Console console = new Console(
@@ -55,5 +55,5 @@ enum ClusterTool {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /** Runs a command and returns its result, whether or not it succeeds. */
-    abstract Commands.Result attempt(String endpoints, String... arguments);
+    abstract Commands.Result tryRun(String endpoints, String... arguments);
 }

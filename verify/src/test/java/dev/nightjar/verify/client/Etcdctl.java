@@ -62,7 +62,7 @@ final class Etcdctl {
     }
 
     private Commands.Result runSuccessfully(String... arguments) {
-        Commands.Result result = attempt(arguments);
+        Commands.Result result = tryRun(arguments);
         assertThat(result.exitCode())
                 .as(() -> String.join(" ", arguments) + "\n" + result.errors())
                 .isZero();
@@ -71,12 +71,12 @@ final class Etcdctl {
 
     /** Runs a command that must fail and returns its standard error and standard output. */
     String runExpectingFailure(String... arguments) {
-        Commands.Result result = attempt(arguments);
+        Commands.Result result = tryRun(arguments);
         assertThat(result.exitCode()).as(() -> String.join(" ", arguments)).isNotZero();
         return result.errors() + result.output();
     }
 
-    Commands.Result attempt(String... arguments) {
+    Commands.Result tryRun(String... arguments) {
         return Commands.attempt(ToolCache.module(), TIMEOUT, command(arguments), Map.of());
     }
 

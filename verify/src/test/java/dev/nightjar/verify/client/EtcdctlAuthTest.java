@@ -41,8 +41,8 @@ class EtcdctlAuthTest {
     private final Etcdctl root;
     private final Etcdctl user;
 
-    EtcdctlAuthTest(ServerKind kind, Entrance entrance) {
-        fresh = new FreshServer(kind, entrance, "--bcrypt-cost=4");
+    EtcdctlAuthTest(ServerKind kind, Entrance securityMode) {
+        fresh = new FreshServer(kind, securityMode, "--bcrypt-cost=4");
         anonymous = Etcdctl.anonymous(fresh);
         root = anonymous.as("root");
         user = anonymous.as("user");
@@ -153,7 +153,7 @@ class EtcdctlAuthTest {
     @Test
     void locks_and_elections() throws IOException {
         assertThat(user.run("lock", "own/lock", "echo", "held")).isEqualTo("held\n");
-        assertThat(user.attempt("lock", "own/lock", "--", "sh", "-c", "exit 7").exitCode())
+        assertThat(user.tryRun("lock", "own/lock", "--", "sh", "-c", "exit 7").exitCode())
                 .isEqualTo(7);
         assertThat(user.runExpectingFailure("lock", "lock", "echo", "held")).contains(DENIED);
         try (Etcdctl.Running holder = user.start("lock", "own/lock")) {

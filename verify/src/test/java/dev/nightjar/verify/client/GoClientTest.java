@@ -30,8 +30,8 @@ class GoClientTest {
     @RegisterExtension
     final FreshServer fresh;
 
-    GoClientTest(ServerKind kind, Entrance entrance) {
-        fresh = new FreshServer(kind, entrance, "--bcrypt-cost=4");
+    GoClientTest(ServerKind kind, Entrance securityMode) {
+        fresh = new FreshServer(kind, securityMode, "--bcrypt-cost=4");
     }
 
     private List<String> arguments() {

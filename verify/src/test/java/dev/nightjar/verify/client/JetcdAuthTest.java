@@ -42,8 +42,8 @@ class JetcdAuthTest {
 
     private @Nullable Client client;
 
-    JetcdAuthTest(ServerKind kind, Entrance entrance) {
-        fresh = new FreshServer(kind, entrance, "--bcrypt-cost=4");
+    JetcdAuthTest(ServerKind kind, Entrance securityMode) {
+        fresh = new FreshServer(kind, securityMode, "--bcrypt-cost=4");
     }
 
     /** Logs in as a new user that can read and write the prefix "own". */

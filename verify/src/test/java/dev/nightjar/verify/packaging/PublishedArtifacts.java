@@ -21,12 +21,12 @@ public final class PublishedArtifacts {
         return Objects.requireNonNull(System.getProperty("nightjar.version"), "run this test with ./mvnw verify");
     }
 
-    /** @param module {@code embedded} or {@code junit} */
+    /** Returns the published jar of the module {@code embedded} or {@code junit}. */
     public static Path jar(String module) {
         return target(module).resolve("nightjar-" + module + "-" + version() + ".jar");
     }
 
-    /** @param module {@code embedded} or {@code junit} */
+    /** Returns the published POM of the module {@code embedded} or {@code junit}. */
     public static Path pom(String module) {
         return target(module).resolve("published-pom.xml");
     }
